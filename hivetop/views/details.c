@@ -53,8 +53,14 @@ static void draw_process(struct page *page, const struct view *view, const struc
                is_dated ? " for " : "", is_dated ? age : "", reason[0] ? ": " : "", reason);
     format_age(view->model->now_ms - node->answered_ms, age);
     bool is_old = node->has_health && view_is_stale(node);
-    draw_field(page, "answer", STYLE_NORMAL, "%s%s%s", node->has_health ? age : "none yet",
-               node->has_health ? " ago" : "", is_old ? "; below are its last values" : "");
+    struct field trip = {0};
+    view_fill_round_trip(view, node, 0, &trip);
+    if (!node->has_health)
+        draw_field(page, "answer", STYLE_NORMAL, "none yet");
+    else if (is_old)
+        draw_field(page, "answer", STYLE_NORMAL, "%s ago; below are its last values", age);
+    else
+        draw_field(page, "answer", STYLE_NORMAL, "%s ago; round trip %s", age, trip.text);
     if (node->failures > 0 && node->failure[0])
         draw_field(page, "failure", STYLE_WARNING, "%s", node->failure);
     if (!node->has_health)

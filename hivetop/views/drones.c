@@ -1,4 +1,6 @@
 /* The drones: what they do, and how the leader sees them. */
+#include <sys/param.h>
+
 #include "model/format.h"
 #include "model/tasks.h"
 #include "views/usage.h"
@@ -131,37 +133,56 @@ void view_drones(const struct view *view, struct cells *cells, struct area area)
 }
 
 #define IDLE   " idle    "
+#define MORE   "..."
 #define INDENT 3
 
-bool view_drones_fit_in_line(const struct view *view, int width)
+bool view_is_idle_drone(const struct view *view, const struct node *node)
+{
+    const struct hive_drone_health *drone = summary_drone(&view->summary, node->address);
+    bool is_well = node->health.ready && !view_is_stale(node) && !(drone && drone->is_draining) &&
+                   !diagnosis_is_unwell(view->model, &view->summary, node);
+    return is_well && !node->health.running && !node->health.failed && node != view->selected &&
+           !ui_is_marked(view->ui, node);
+}
+
+/* "d1 idle    d2 idle" if that fits, and otherwise "100 idle: d1 d2 d3 ...". */
+static void draw_idle(const struct view *view, struct cells *cells, struct area line)
 {
     const struct model *model = view->model;
-    const struct summary *summary = &view->summary;
-    if (summary->done || summary->failed || view->ui->lists.find[0] || view->ui->lists.is_filtered ||
-        view->ui->lists.sort != SORT_NAME)
-        return false;
+    char text[HIVE_ADDRESS_BYTES + sizeof IDLE];
+    int count = 0, width = INDENT, used = INDENT;
     for (size_t i = model->queen_count; i < model->node_count; i++) {
-        const struct node *node = model->nodes[i];
-        width -= cells_width(node->name) + cells_width(IDLE);
-        if (width < INDENT || node == view->selected || ui_is_marked(view->ui, node) || !node->health.ready ||
-            node->health.running || view_is_stale(node) || diagnosis_is_unwell(model, summary, node))
-            return false;
+        bool is_idle = view_is_idle_drone(view, model->nodes[i]);
+        count += is_idle;
+        width += is_idle ? cells_width(model->nodes[i]->name) + cells_width(IDLE) : 0;
     }
-    return summary->drones > 0 && !summary->doubted;
+    snprintf(text, sizeof text, "%d idle: ", count);
+    if (width > line.columns)
+        used += cells_put(cells, line.column + used, line.row, line.columns - used, STYLE_NORMAL, text);
+    for (size_t i = model->queen_count; i < model->node_count; i++) {
+        if (!view_is_idle_drone(view, model->nodes[i]))
+            continue;
+        snprintf(text, sizeof text, "%s%s", model->nodes[i]->name, width > line.columns ? " " : IDLE);
+        if (--count > 0 && used + cells_width(text) + cells_width(MORE) > line.columns) {
+            cells_put(cells, line.column + used, line.row, line.columns - used, STYLE_NORMAL, MORE);
+            return;
+        }
+        cells_tag(cells, line.column + used, line.row, cells_width(text), TAG(TAG_NODE, i));
+        used += cells_put(cells, line.column + used, line.row, line.columns - used, STYLE_NORMAL, text);
+    }
 }
 
 void view_drones_in_line(const struct view *view, struct cells *cells, struct area area)
 {
-    const struct model *model = view->model;
-    char text[HIVE_ADDRESS_BYTES + sizeof IDLE];
-    int used = INDENT;
+    char title[64];
     if (area.rows < 2)
         return;
-    snprintf(text, sizeof text, "DRONES %d/%d", view->summary.drones_up, view->summary.drones);
-    view_heading(cells, area, &(struct heading){.title = text});
-    for (size_t i = model->queen_count; i < model->node_count; i++) {
-        snprintf(text, sizeof text, "%s" IDLE, model->nodes[i]->name);
-        cells_tag(cells, area.column + used, area.row + 1, cells_width(text), TAG(TAG_NODE, i));
-        used += cells_put(cells, area.column + used, area.row + 1, area.columns - used, STYLE_NORMAL, text);
-    }
+    area.rows--;
+    snprintf(title, sizeof title, "DRONES %d/%d", view->summary.drones_up, view->summary.drones);
+    if (view->rows[UI_PANEL_DRONES].count)
+        view_drones(view, cells, area);
+    else
+        view_heading(cells, area, &(struct heading){.title = title});
+    int row = area.row + MIN(area.rows, 1 + view->rows[UI_PANEL_DRONES].count);
+    draw_idle(view, cells, (struct area){area.column, row, area.columns, 1});
 }

@@ -52,6 +52,30 @@ static bool is_for_scripts(const struct ui *ui)
     return ui->is_print_out && !ui->is_export;
 }
 
+/* None while the user looks at the list of drones. */
+static int count_idle_drones(const struct view *view)
+{
+    const struct model *model = view->model;
+    const struct lists *lists = &view->ui->lists;
+    int count = 0;
+    if (lists->find[0] || lists->is_filtered || lists->sort != SORT_NAME ||
+        (view->selected && view->selected->role == HIVE_ROLE_DRONE))
+        return 0;
+    for (size_t i = model->queen_count; i < model->node_count; i++)
+        count += view_is_idle_drone(view, model->nodes[i]);
+    return count;
+}
+
+static void drop_idle_drones(struct view *view)
+{
+    struct rows *rows = &view->rows[UI_PANEL_DRONES];
+    int kept = 0;
+    for (int i = 0; i < rows->count; i++)
+        if (!view_is_idle_drone(view, rows->nodes[i]))
+            rows->nodes[kept++] = rows->nodes[i];
+    rows->count = kept;
+}
+
 static bool has_commits(const struct model *model)
 {
     double rates[COMMITS_SECONDS], commits = 0;
@@ -96,7 +120,7 @@ static void place_panels(const struct view *view, struct ui *ui, int columns, in
                         (model->node_count == model->queen_count && !is_for_scripts(ui)),
         .has_commits = has_commits(model),
         .has_cluster = !is_for_scripts(ui),
-        .are_drones_idle = view_drones_fit_in_line(view, columns),
+        .idle_drones = count_idle_drones(view),
         .has_load = model->load.rate > 0,
         .notice_rows = notice_rows,
         .has_footer = !ui->is_print_out,
@@ -113,7 +137,7 @@ static void place_panels(const struct view *view, struct ui *ui, int columns, in
     measure_election(model, view->election.election, &content);
     panels_make(columns, rows, &content, panels);
     ui->lists.room[UI_PANEL_QUEENS] = panels->queens.rows - 1;
-    ui->lists.room[UI_PANEL_DRONES] = panels->has_drones_in_line ? content.drones : panels->drones.rows - 1;
+    ui->lists.room[UI_PANEL_DRONES] = panels->drones.rows - 1 - panels->has_drones_in_line;
     ui->lists.room[UI_PANEL_EVENTS] = panels->events.rows - 1;
     if (ui->selection.repeated_move && ui->selection.panel != UI_PANEL_EVENTS)
         ui_move(ui, model, ui->selection.repeated_move);
@@ -126,6 +150,8 @@ void view_layout_panels(struct ui *ui, void *state, struct view *view)
     place_panels(view, ui, view->all.columns, view->all.rows, view->panels.notice.rows, &view->panels);
     view->selected = ui_selected(ui, view->model, NULL); /* a move to the end depends on the panels */
     make_rows(view);
+    if (view->panels.has_drones_in_line)
+        drop_idle_drones(view);
     scroll_lists(view, ui, view->rows);
     if (!ui_shows(ui, SHOWS_RING))
         view_unfold_election(ui, view);

@@ -49,8 +49,8 @@ struct panels_content {
     /* The events have the whole screen. */
     bool has_all_events;
     bool has_messages, has_tasks, has_load, has_commits, has_cluster;
-    /* They can share one line. */
-    bool are_drones_idle;
+    /* Those that can share one line. */
+    int idle_drones;
     /* With all steps, and with the essential ones; 0: there is no election. */
     int election_rows, election_rows_min;
     /* It may take rows from the nodes and the events. */

@@ -12,7 +12,7 @@ void view_load(const struct view *view, struct cells *cells, struct area area)
     used += cells_put(cells, area.column + used, area.row, area.columns - used,
                       load_is_stalled(load) ? STYLE_WARNING : STYLE_NORMAL, text.data);
     hive_buffer_finish(&text);
-    const char *next = load->rate < LOAD_HEAVY ? " heavy " : " off ";
+    const char *next = load->rate < LOAD_HEAVY ? " more load " : " stop load ";
     int at = area.columns - cells_width(next) - 1;
     if (at < used + 2 || view->is_past || view->ui->rights.is_readonly || view->ui->is_print_out)
         return;

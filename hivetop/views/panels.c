@@ -191,10 +191,8 @@ static void make_body(struct area body, const struct panels_content *content, bo
     int gap = body.rows + content->notice_rows >= AIRY_ROWS - 3, part = is_full ? body.rows / 4 : 0;
     int queens = 1 + content->queens, drones = !content->lacks_drones + content->drones;
     bool has_commits = is_wide && is_full && content->has_commits;
-    panels->has_drones_in_line = !is_wide && content->election_rows && content->are_drones_idle &&
-                                 content->drones > 1 && body.rows - queens - drones < ROOMY_ROWS;
     if (panels->has_drones_in_line)
-        drones = PANEL_ROWS;
+        drones -= content->idle_drones - 1;
     if (has_commits)
         drones = MAX(drones, COMMITS_ROWS);
     struct area below = {0};
@@ -219,6 +217,25 @@ static void make_body(struct area body, const struct panels_content *content, bo
     int kept = gap + (below.rows > ROOMY_ROWS ? EVENTS_ROWS : EVENTS_ROWS_MIN);
     panels->election = take_rows(&below, election_rows(content, below.rows, kept), gap);
     panels->events = below;
+}
+
+/* Idle drones share a line if their rows would be missed by the election or the picture of the cluster. */
+static void make_main(struct area body, const struct panels_content *content, bool is_wide, bool is_full,
+                      struct panels *panels)
+{
+    struct panels folded = *panels;
+    make_body(body, content, is_wide, is_full, panels);
+    if (content->idle_drones < 2 || !content->has_cluster)
+        return;
+    folded.has_drones_in_line = true;
+    make_body(body, content, is_wide, is_full, &folded);
+    /* A usual election counts, too: otherwise the panels would move with the length of each one. */
+    bool lacks_election =
+        content->election_rows && (panels->election.rows < content->election_rows ||
+                                   body.rows - panels->queens.rows - panels->drones.rows < ROOMY_ROWS);
+    bool lacks_picture = panels->cluster.rows < MIN(folded.cluster.rows, STAGE_ROWS);
+    if ((lacks_election || lacks_picture) && folded.drones.rows < panels->drones.rows)
+        *panels = folded;
 }
 
 void panels_make(int columns, int rows, const struct panels_content *content, struct panels *panels)
@@ -247,5 +264,5 @@ void panels_make(int columns, int rows, const struct panels_content *content, st
     else if (content->has_details && !is_wide)
         make_details(body, content, panels);
     else
-        make_body(body, content, is_wide, is_full, panels);
+        make_main(body, content, is_wide, is_full, panels);
 }

@@ -56,7 +56,7 @@ static const struct column columns[] = {
     {"BEHIND",  6, 6,   3, true,  SORT_LAG,     fill_behind},
     {"CPU",     4, 4,   6, true,  SORT_CPU,     view_fill_cpu},
     {"MEM",     4, 4,   7, true,  SORT_MEMORY,  view_fill_memory},
-    {"DATA",    5, 5,  12, true,  SORT_DATA,    view_fill_data},
+    {"STORE",   5, 5,  12, true,  SORT_DATA,    view_fill_data},
     {"SYNC",    5, 5,  11, true,  SORT_SYNC,    view_fill_sync},
     {"RTT",     5, 6,  10, true,  SORT_RTT,     view_fill_round_trip},
     {"NOTE",    14, 14, 9, false, SORT_COUNT,   view_fill_note},

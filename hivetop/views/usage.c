@@ -4,6 +4,9 @@
 #define VALUE_COLUMNS 7
 #define PEAK_COLUMNS  12
 
+#define LARGE_STORE_BYTES 100e6
+#define SLOW_US           50000 /* a third of the shortest election timeout */
+
 static void fill(const struct node *node, enum usage_figure figure, struct field *field)
 {
     double value = node_usage(node, figure);
@@ -37,11 +40,48 @@ static bool is_reported(const struct rows *rows, enum sort_column sort)
     return false;
 }
 
+/* At any time in the last minute, so that a column does not come and go with each sample. */
+static bool has_reached(const struct node *node, enum usage_figure figure, double value)
+{
+    for (int age = 0; age < USAGE_SAMPLES; age++)
+        if (usage_at(&node->usage.history, figure, age) >= value)
+            return true;
+    return false;
+}
+
+static bool is_remarkable(const struct view *view, const struct node *node, enum sort_column sort)
+{
+    switch (sort) {
+    case SORT_DATA:
+        return has_reached(node, USAGE_DATA, LARGE_STORE_BYTES);
+    case SORT_SYNC:
+        return has_reached(node, USAGE_SYNC, SLOW_US);
+    case SORT_RTT:
+        return node->condition == CONDITION_UP && node->usual_trip_us >= SLOW_US;
+    case SORT_HEARTBEAT:
+        return view->summary.doubted > 0;
+    default:
+        return true;
+    }
+}
+
+/* The columns for operators are left to the details, if there are any, until they are remarkable. */
+static bool is_wanted(const struct view *view, const struct rows *rows, enum sort_column sort)
+{
+    for (int i = 0; i < rows->count; i++)
+        if (is_remarkable(view, rows->nodes[i], sort))
+            return true;
+    bool is_for_operators =
+        sort == SORT_DATA || sort == SORT_SYNC || sort == SORT_RTT || sort == SORT_HEARTBEAT;
+    return !is_for_operators || sort == view->ui->lists.sort || view->ui->is_print_out;
+}
+
 void view_choose_columns(const struct view *view, enum ui_panel panel, struct column *columns)
 {
+    const struct rows *rows = &view->rows[panel];
     for (struct column *column = columns; column->title; column++) {
-        if (column->sort >= SORT_CPU && column->sort <= SORT_SYNC &&
-            !is_reported(&view->rows[panel], column->sort))
+        bool is_usage = column->sort >= SORT_CPU && column->sort <= SORT_SYNC;
+        if ((is_usage && !is_reported(rows, column->sort)) || !is_wanted(view, rows, column->sort))
             column->min = column->max = 0;
         else if (column->sort == view->ui->lists.sort && column->rank)
             column->rank = 1;
@@ -79,7 +119,7 @@ static void draw_graph(struct cells *cells, struct area line, const struct usage
 int view_usage(struct cells *cells, struct area area, int row, int label_columns, enum style style,
                const struct usage_history *history)
 {
-    static const char *const labels[USAGE_FIGURES] = {"cpu", "memory", "data", "sync"};
+    static const char *const labels[USAGE_FIGURES] = {"cpu", "memory", "store", "sync"};
     int left = label_columns + 2 + VALUE_COLUMNS;
     for (enum usage_figure figure = 0; figure < USAGE_FIGURES; figure++) {
         char text[HIVE_USAGE_TEXT_BYTES];

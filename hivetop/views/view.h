@@ -74,8 +74,9 @@ const char *view_alert_overflow(const struct view *view, int columns);
 void view_queens(const struct view *view, struct cells *cells, struct area area);
 void view_commits(const struct view *view, struct cells *cells, struct area area);
 void view_drones(const struct view *view, struct cells *cells, struct area area);
-/* Idle drones can share one line. */
-bool view_drones_fit_in_line(const struct view *view, int columns);
+/* The drone can share one line with others like it. */
+bool view_is_idle_drone(const struct view *view, const struct node *node);
+/* The rows have only the other drones, and the last line has the idle ones. */
 void view_drones_in_line(const struct view *view, struct cells *cells, struct area area);
 void view_events(const struct view *view, struct cells *cells, struct area area);
 /* From the line `first` on; `is_paged`: the page keys scroll them. */

@@ -102,7 +102,8 @@ def test_pause_resume_and_submit(start_local, open_terminal):
     terminal.await_text("^text task: hello from the dashboard$")
     terminal.press("Enter")
     terminal.await_text(r"task-\d+ submitted by you")
-    await_(lambda: any(re.search(r" 1 +0 ", terminal.row(name)) for name in ("d1", "d2")), "a drone has done it")
+    terminal.select("d1")  # idle drones may share a line until then
+    await_(lambda: any(re.search(r" 1 +0\b", terminal.row(name)) for name in ("d1", "d2")), "a drone has done it")
 
 
 def test_confirming_an_outdated_dialog_does_nothing(start_local, open_terminal):

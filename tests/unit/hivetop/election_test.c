@@ -94,6 +94,21 @@ TEST(a_long_list_of_queens_makes_room_only_for_a_new_election)
     assert_lacks(scene, "ELECTION");
 }
 
+TEST(idle_drones_share_a_line_once_they_would_displace_the_picture)
+{
+    struct model *model = calm_model(scene, 5, 100);
+    for (int drone = 1; drone <= 100; drone++)
+        fixture_answer_drone(model, drone, drone == 70, 0, 0);
+    assert_shows_at(scene, 200, 55, "CLUSTER");
+    assert_shows_at(scene, 200, 55, "d70 busy");
+    assert_shows_at(scene, 200, 55, "99 idle: d1 d2 d3 ");
+    press(scene, "\t");
+    assert_null(strstr(screen_text(scene, 200, 55, false), "99 idle"));
+    reset_ui(scene, 500);
+    calm_model(scene, 5, 8);
+    assert_shows_at(scene, 200, 55, "d2 idle       ....");
+}
+
 TEST(empty_panels_take_no_room)
 {
     static const char *const titles[] = {"DRONES 0", "COMMITS", "TASKS", "ELECTION", "DETAILS"};

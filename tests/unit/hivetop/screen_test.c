@@ -332,7 +332,7 @@ TEST(panels_never_overlap)
                                          .has_tasks = flags & 32,
                                          .has_commits = i % 11 < 6,
                                          .has_cluster = true,
-                                         .are_drones_idle = i % 13 < 6,
+                                         .idle_drones = counts[i / 840 % 3] * (i % 13) / 12,
                                          .election_rows = i % 17 * 2,
                                          .election_rows_min = i % 17,
                                          .is_election_new = i % 19 < 9};
@@ -391,11 +391,13 @@ TEST(small_screens_lose_the_least_important_panels)
     assert_in_range(panels.tasks.rows, 6, 16);
 }
 
-TEST(one_slow_answer_does_not_change_the_round_trip_time)
+TEST(round_trips_get_a_column_only_if_they_are_usually_long)
 {
-    assert_non_null(strstr(screen_text(scene, 120, 40, false), "0.8ms"));
-    fixture_node(&scene->model, "q2")->round_trip_us = 99000;
-    assert_null(strstr(screen_text(scene, 120, 40, false), " 99ms"));
+    struct node *node = fixture_node(&scene->model, "q2");
+    node->round_trip_us = 99000;
+    assert_null(strstr(screen_text(scene, 120, 40, false), "RTT"));
+    node->usual_trip_us = 80000;
+    assert_shows_at(scene, 120, 40, "80ms");
 }
 
 /* Whatever happens to the nodes, panels and rows stay where they are. */
