@@ -201,7 +201,9 @@ static unsigned move(const struct press *press)
 {
     struct tasks *tasks = press->ui->tasks;
     int code = press->code, rows = keys_distance(code, tasks->rows - 1);
-    bool is_for_list = (code < 0x80 && strchr("/nNf12345<>", code)) || code == KEYS_F(3) || code == KEYS_F(4);
+    bool is_for_list = code == KEYS_F(3) || code == KEYS_F(4) || code == KEYS_F(6);
+    if (code < 0x80)
+        is_for_list = strchr("/nNf12345<>", code);
     if (tasks->has_details && is_for_list)
         tasks_close_details(tasks);
     if (!rows)

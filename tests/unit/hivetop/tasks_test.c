@@ -690,7 +690,10 @@ SCREEN_TEST(keys_of_the_list_work_in_the_details)
     assert_null(strstr(screen_text(scene, 120, 24, false), "Enter details"));
     expect_task(scene, "n", 98);
     assert_false(tasks.has_details);
-    press(scene, "\r/T");
+    press(scene, "\r");
+    press_key(scene, KEYS_F(6));
+    assert_false(tasks.has_details);
+    press(scene, "<\r/T");
     assert_int_equal(mode_of(scene), IN_PROMPT);
     assert_shows(scene, "find: T");
     press(scene, "\r\rtt"); /* opens the list, and not the details that were open before */
