@@ -177,16 +177,27 @@ def test_modules_include_only_lower_layers():
 
 WITHOUT_TASKS = ("raft", "store", "io", "replica", "queen")
 TASK_HEADERS = {"state/tasks.h", "state/services.h", "state/projects.h", "client/task.h"}
-TASK_NAMES = re.compile(r"\b(fsm|FSM|hive|HIVE)_(?i:task|drone|service|schedule|data|project)\w*")
+TASK_NAMES = re.compile(r"\b(fsm|FSM|hive|HIVE)_(?i:task|drone|service|schedule|data|project)\w*|(->|\.)(task|drone)\b")
 # Projects share --max-store-bytes with the keys, and the sweeper frees them for either. It knows no task.
 MAY_KNOW_PROJECTS = {"hive/queen/sweeper.c"}
+
+
+def names_reached_from(path):
+    """The headers that it includes, also through other headers."""
+    names, files = set(), [path]
+    while files:
+        file = files.pop()
+        new = {name for is_system, name in includes_of(file) if not is_system} - names
+        names |= new
+        files += filter(None, (included_file(file, name) for name in new))
+    return names
 
 
 def test_the_core_knows_neither_tasks_nor_data():
     """The scheduler follows them through struct queen_observer."""
     wrong = {}
     for path in sources(*map(folder_of, WITHOUT_TASKS)):
-        found = {name for _, name in includes_of(path)} & TASK_HEADERS
+        found = names_reached_from(path) & TASK_HEADERS
         found |= {match[0] for match in TASK_NAMES.finditer(text_of(path))}
         if shown(path) in MAY_KNOW_PROJECTS:
             found = {name for name in found if "project" not in name.lower()}
