@@ -1,4 +1,5 @@
 /* The help and the keys in the manual, made from the rows of the keys. */
+#include <assert.h>
 #include <sys/param.h>
 
 #include "screens/screens.h"
@@ -41,6 +42,7 @@ struct listing {
 
 static void add(struct listing *listing, const struct key *key, const char *text, bool is_heading)
 {
+    assert(listing->count < HELP_LINES);
     listing->lines[listing->count++] = (struct help_line){key, text, is_heading};
 }
 

@@ -6,7 +6,7 @@
 #include "ui/input.h"
 #include "ui/tasks.h"
 
-const struct screen *const all_screens[] = {SCREENS, NULL};
+const struct screen *const all_screens[] = {SCREENS(SCREEN_ADDRESS) NULL};
 
 /* ---- the selection ---- */
 

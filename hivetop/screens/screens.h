@@ -8,16 +8,20 @@
 
 /* The screens that have keys for the help, the main one first: one row for each. */
 /* clang-format off */
-#define SCREENS                                                                                              \
-    &overview_screen,                                                                                        \
-    &logs_screen,                                                                                            \
-    &tasks_screen,                                                                                           \
-    &store_screen
+#define SCREENS(ROW)                                                                                         \
+    ROW(overview_screen)                                                                                     \
+    ROW(logs_screen)                                                                                         \
+    ROW(tasks_screen)                                                                                        \
+    ROW(store_screen)
 /* clang-format on */
 
+#define SCREEN_DECLARATION(name) extern const struct screen name;
+#define SCREEN_ADDRESS(name)     &(name),
+
+SCREENS(SCREEN_DECLARATION)
 extern const struct screen *const all_screens[];
-extern const struct screen overview_screen, details_screen, events_screen, election_screen, raft_log_screen,
-    logs_screen, tasks_screen, store_screen, help_screen, why_screen, checks_screen;
+extern const struct screen details_screen, events_screen, election_screen, raft_log_screen, help_screen,
+    why_screen, checks_screen;
 
 /* ---- overview.c, and the screens that are based on it ---- */
 

@@ -32,7 +32,8 @@ static unsigned pass_key(struct ui *ui, const struct model *model, int key)
         return keys_press(ui, model, key);
     if (key == KEYS_CONTROL_C && !input_is_answer(ui, key))
         key = KEYS_ESCAPE; /* as in a shell, it cancels what is being typed or asked */
-    unsigned reactions = screen->key(&(struct press){ui, model, ui->top->state, ui->top->text, key, 0});
+    struct press press = {ui, model, ui->top->state, ui->top->text, key, 0};
+    unsigned reactions = screen->key ? screen->key(&press) : REACTION_NONE;
     return close_if_asked(ui, screen, reactions | (key == KEYS_ESCAPE ? REACTION_BACK : 0));
 }
 

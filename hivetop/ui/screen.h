@@ -68,7 +68,7 @@ enum screen_content {
     SHOWS_STORE = 1 << 9,
 };
 
-/* Only `draw` is required. Functions that take a press return reactions (see ui/ui.h). */
+/* `draw` is required; in SCREENS, also `title`, `place` and `keys`. A press returns reactions (ui/ui.h). */
 struct screen {
     enum screen_kind kind;
     /* The heading of its keys in the help, or the label of a prompt. */

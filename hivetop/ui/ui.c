@@ -1,11 +1,14 @@
 /* The life of the shared state, and the status line. */
 #include "ui/ui.h"
 
+#include <assert.h>
 #include <stdarg.h>
 #include <stdio.h>
 
 void ui_init(struct ui *ui, const struct screen *const *screens, int64_t interval_ms)
 {
+    for (const struct screen *const *screen = screens + 1; *screen; screen++)
+        assert((*screen)->title && (*screen)->place && (*screen)->keys);
     *ui = (struct ui){.screens = screens, .interval_ms = interval_ms};
     ui_open(ui, screens[0]);
 }

@@ -38,9 +38,11 @@ static const struct screen counter_screen = {
     .draw = draw,
 };
 
+#define ALL_SCREENS(ROW) SCREENS(ROW) ROW(counter_screen)
+
 static void add_row(struct scene *scene)
 {
-    static const struct screen *const screens[] = {SCREENS, &counter_screen, NULL};
+    static const struct screen *const screens[] = {ALL_SCREENS(SCREEN_ADDRESS) NULL};
     scene->ui.screens = screens;
 }
 
@@ -89,4 +91,13 @@ TEST(escape_returns_through_the_stack)
         press(scene, "\033");
         assert_ptr_equal(scene->ui.top->screen, below[i]);
     }
+}
+
+TEST(an_overlay_needs_only_a_drawing)
+{
+    static const struct screen overlay = {SCREEN_OVERLAY, .state_bytes = sizeof(int), .draw = draw};
+    ui_open(&scene->ui, &overlay);
+    assert_int_equal(press(scene, "q"), REACTION_NONE);
+    assert_ptr_equal(scene->ui.top->screen, &overlay);
+    expect_mode(scene, "\033", NO_OVERLAY);
 }
