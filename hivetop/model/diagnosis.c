@@ -557,6 +557,15 @@ static void set(struct diagnosis *diagnosis, enum severity severity, const char 
     va_end(arguments);
     diagnosis->severity = severity;
     diagnosis->label = label;
+    diagnosis->state = label[0] ? label : "UNKNOWN";
+}
+
+/* At this moment there may be a leader, which the first line then names. */
+static void set_unstable(struct diagnosis *diagnosis, const struct summary *summary)
+{
+    set(diagnosis, SEVERITY_BAD, "NO LEADER", "leaders do not last");
+    if (summary->leader)
+        diagnosis->label = "UNSTABLE";
 }
 
 static bool is_any_queen(const struct model *model, enum condition condition)
@@ -795,10 +804,11 @@ void diagnosis_make(const struct model *model, const struct summary *summary, st
         set(diagnosis, SEVERITY_BAD, "LAUNCHER GONE", "the nodes have ended with it: ");
         diagnosis->causes_at = strlen(diagnosis->text);
         if (model->is_kept)
-            format_append(diagnosis->text, sizeof diagnosis->text, "'launcher --name %s' starts them again",
-                          model->cluster);
+            format_append(diagnosis->text, sizeof diagnosis->text,
+                          "'launcher --top --name %s' starts them again", model->cluster);
         else
-            format_append(diagnosis->text, sizeof diagnosis->text, "'launcher' starts a new, empty cluster");
+            format_append(diagnosis->text, sizeof diagnosis->text,
+                          "'launcher --top' starts a new, empty cluster");
         return;
     }
     if ((!summary->leader || summary->spare < 0) && is_any_queen(model, CONDITION_NEW)) {
@@ -821,7 +831,7 @@ void diagnosis_make(const struct model *model, const struct summary *summary, st
     else if (lacks_majority && summary->may_work_unseen)
         set(diagnosis, SEVERITY_UNKNOWN, "UNKNOWN", "cannot tell from this machine whether writes work");
     else if (is_unstable(model, summary) && quorum_exists(model, summary->needed))
-        set(diagnosis, SEVERITY_BAD, "NO LEADER", "leaders do not last");
+        set_unstable(diagnosis, summary);
     else if (summary->spare < 0 && !summary->is_divided)
         set(diagnosis, SEVERITY_BAD, "NO WRITES", "%d of %d %ss %s, but %d %s needed", summary->queens_up,
             summary->queens, member, describe_counted(model, summary), summary->needed,

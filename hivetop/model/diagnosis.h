@@ -17,6 +17,8 @@ struct diagnosis {
     enum severity severity;
     /* "AT RISK" */
     const char *label;
+    /* The same for programs, which know fewer states: "UNKNOWN" if there is no label. */
+    const char *state;
     /* "one more failure stops all writes: q2 is down" */
     char text[DIAGNOSIS_TEXT_BYTES];
     /* Where its causes begin, which are enough on a narrow screen; 0: there are none. */

@@ -49,7 +49,7 @@ static void add_health(const struct model *model, const struct summary *summary,
     diagnosis_make(model, summary, &diagnosis);
     cJSON *json = cJSON_AddObjectToObject(object, "health");
     cJSON_AddBoolToObject(json, "well", diagnosis.severity == SEVERITY_WELL);
-    cJSON_AddStringToObject(json, "state", diagnosis.label[0] ? diagnosis.label : "UNKNOWN");
+    cJSON_AddStringToObject(json, "state", diagnosis.state);
     cJSON_AddStringToObject(json, "text", diagnosis.text);
     add_fact(json, "members", &summary->members);
     add_fact(json, "alarms", &summary->alarms);

@@ -330,8 +330,8 @@ TEST(a_dead_launcher_is_replaced_by_the_right_command)
         diagnosis_make(model, &summary, &diagnosis);
         assert_string_equal(diagnosis.label, "LAUNCHER GONE");
         assert_string_equal(diagnosis.text + diagnosis.causes_at,
-                            is_kept ? "'launcher --name hive-a' starts them again"
-                                    : "'launcher' starts a new, empty cluster");
+                            is_kept ? "'launcher --top --name hive-a' starts them again"
+                                    : "'launcher --top' starts a new, empty cluster");
     }
 }
 
@@ -388,11 +388,11 @@ static struct model *model_with_four_leaders(struct scene *scene)
 TEST(writes_do_not_work_while_leaders_keep_changing)
 {
     struct model *model = model_with_four_leaders(scene);
-    assert_shows(scene, "NO LEADER  leaders do not last");
+    assert_shows(scene, "UNSTABLE  leaders do not last");
     model_set_time(model, FIXTURE_NOW_MS + 3000, FIXTURE_UNIX_MS + 3000);
     assert_shows(scene, "WELL");
     delay_links(model, 200);
-    assert_shows(scene, "NO LEADER  leaders do not last");
+    assert_shows(scene, "UNSTABLE  leaders do not last");
     model_set_time(model, FIXTURE_NOW_MS + 20000, FIXTURE_UNIX_MS + 20000);
     assert_shows(scene, "DEGRADED  not all is well");
 }
