@@ -4,15 +4,17 @@
 
 #include <math.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "hive/memory.h"
 
-#define FEW             7   /* up to this many queens, all links are drawn, and straight */
+#define FEW             7   /* up to this many queens, links are straight */
 #define COLUMNS_PER_ROW 4.4 /* of the widest ring */
 #define ROWS_PER_NODE   7   /* of the tallest ring */
 #define LABELS          5   /* with this many messages, only some get one */
 #define PATH_POINTS     512
 #define BRAILLE         0x2800
+#define WALL_COLUMNS    5 /* between the two sides of a partition */
 
 struct size {
     int columns, rows;
@@ -26,7 +28,7 @@ struct point {
 };
 
 /* Where links cross, the higher one gets the cell. */
-enum rank { RANK_NONE, RANK_IDLE, RANK_FOLLOWED, RANK_CUT, RANK_MESSAGE };
+enum rank { RANK_NONE, RANK_FOLLOWED, RANK_CUT, RANK_MESSAGE };
 
 struct ink {
     uint8_t dots, rank, style;
@@ -37,6 +39,10 @@ struct canvas {
     struct cells *cells;
     struct area area;
     struct area boxes[LANES_MAX];
+    /* In a partition, the nodes at the right of the wall; otherwise 0. */
+    lanes_set right;
+    /* The areas of both sides; without a partition, the first one has all nodes. */
+    struct area sides[2];
     struct ink *inks; /* one for each cell of the area */
 };
 
@@ -71,11 +77,14 @@ static struct point on_rectangle(int at, int count, int side)
     return (struct point){0, (count - at) / (side + 1.0)};
 }
 
-/* `side` negative: on a circle. False if nodes touch. */
+/* `side` negative: on a circle; two nodes are above each other if there is no room beside. False if nodes
+ * touch. */
 static bool try_places(int count, struct area area, struct size size, int side, struct area *boxes)
 {
     for (int i = 0; i < count; i++) {
         struct point point = side < 0 ? on_circle(i, count) : on_rectangle(i, count, side);
+        if (count == 2 && area.columns < 2 * size.columns + WALL_COLUMNS)
+            point = (struct point){point.y, point.x};
         boxes[i] = (struct area){area.column + (int)(point.x * (area.columns - size.columns) + 0.501),
                                  area.row + (int)(point.y * (area.rows - size.rows) + 0.501), size.columns,
                                  size.rows};
@@ -87,28 +96,62 @@ static bool try_places(int count, struct area area, struct size size, int side, 
     return size.columns <= area.columns && size.rows <= area.rows;
 }
 
-/* With the largest nodes that fit. False: none do. */
-static bool place(int count, struct area area, struct area *boxes)
+static struct area middle_part(struct area area, int count)
 {
     int rows = (int)fmin(area.rows > 20 ? area.rows - 2 : area.rows, ROWS_PER_NODE * count);
     int columns = (int)fmin(area.columns - 2, fmax(78, rows * COLUMNS_PER_ROW + 2 * count));
-    area = (struct area){area.column + (area.columns - columns) / 2, area.row + (area.rows - rows) / 2,
+    return (struct area){area.column + (area.columns - columns) / 2, area.row + (area.rows - rows) / 2,
                          columns, rows};
+}
+
+/* Gives the nodes of `chosen` their boxes. */
+static bool place_some(lanes_set chosen, struct area area, struct size size, struct area *boxes)
+{
+    struct area places[LANES_MAX];
+    int count = lanes_size(chosen), side = -1;
+    while (count > 0 && !try_places(count, area, size, side, places))
+        if (count - 2 * ++side < 4)
+            return false;
+    for (int i = 0, taken = 0; taken < count; i++)
+        if (chosen & LANES_BIT(i))
+            boxes[i] = places[taken++];
+    return true;
+}
+
+/* Each side gets a width for the nodes that are beside each other there, below a row for its caption. */
+static void divide(struct canvas *canvas, int count)
+{
+    struct area area = middle_part(canvas->area, count);
+    canvas->sides[0] = area;
+    if (!canvas->right)
+        return;
+    int right = lanes_size(canvas->right);
+    int left_share = (count - right + 1) / 2 * 4 + 1, right_share = (right + 1) / 2 * 4 + 1;
+    int columns = area.columns - WALL_COLUMNS, left = columns * left_share / (left_share + right_share);
+    canvas->sides[0] = (struct area){area.column, area.row + 1, left, area.rows - 1};
+    canvas->sides[1] =
+        (struct area){area.column + left + WALL_COLUMNS, area.row + 1, columns - left, area.rows - 1};
+}
+
+/* With the largest nodes that fit. False: none do. */
+static bool place(struct canvas *canvas, int count)
+{
+    lanes_set left = ~canvas->right & UINT64_MAX >> (64 - count);
+    divide(canvas, count);
     for (size_t i = 0; i < sizeof node_sizes / sizeof *node_sizes; i++) {
-        if (i == 0 && (count > FEW || columns < 4 * node_sizes[i].columns))
+        if (i == 0 && (count > FEW || middle_part(canvas->area, count).columns < 4 * node_sizes[i].columns))
             continue; /* links need room, too */
-        for (int side = -1; side < 0 || count - 2 * side >= 4; side++)
-            if (try_places(count, area, node_sizes[i], side, boxes))
-                return true;
+        if (place_some(left, canvas->sides[0], node_sizes[i], canvas->boxes) &&
+            place_some(canvas->right, canvas->sides[1], node_sizes[i], canvas->boxes))
+            return true;
     }
     return false;
 }
 
 bool ring_fits(int count, int columns, int rows)
 {
-    struct area boxes[LANES_MAX];
-    return count > 0 && count <= LANES_MAX && place(count, (struct area){0, 0, columns, rows}, boxes) &&
-           boxes[0].rows > 1;
+    struct canvas canvas = {.area = {0, 0, columns, rows}};
+    return count > 0 && count <= LANES_MAX && place(&canvas, count) && canvas.boxes[0].rows > 1;
 }
 
 /* ---- nodes ---- */
@@ -140,13 +183,13 @@ static void draw_frame(const struct canvas *canvas, const struct ring_node *node
 
 static void draw_timer(struct cells *cells, const struct ring_node *node, struct area box)
 {
-    char text[32] = "";
+    char label[32];
     int row = box.row + box.rows - 1;
-    if (box.rows > 3)
-        snprintf(text, sizeof text, " %.1fs ", fmin((double)node->timer_ms / 1000, 999));
-    int bar = box.columns - 3 - cells_width(text);
-    cells_bar(cells, box.column + 2, row, bar, STYLE_BAR, node->timer_share);
-    cells_put(cells, box.column + 2 + bar, row, cells_width(text), STYLE_DIM, text);
+    snprintf(label, sizeof label, " timeout %.1fs ", fmin((double)node->timer_ms / 1000, 999));
+    if (box.columns < node_sizes[0].columns)
+        snprintf(label, sizeof label, box.rows > 3 ? " timeout " : "timer ");
+    int used = cells_put(cells, box.column + 1, row, box.columns - 2, STYLE_DIM, label);
+    cells_bar(cells, box.column + 1 + used, row, box.columns - 2 - used, STYLE_BAR, node->timer_share);
 }
 
 static void draw_votes(const struct canvas *canvas, const struct ring_node *node, struct area line,
@@ -201,21 +244,55 @@ static void draw_node(const struct canvas *canvas, const struct ring_node *node,
         return;
     }
     if (node->term)
-        snprintf(term, sizeof term, has_role_inside || node->is_cut_off ? "t%llu" : "term %llu",
-                 (unsigned long long)node->term);
+        snprintf(term, sizeof term, has_role_inside ? "t%llu" : "term %llu", (unsigned long long)node->term);
     draw_title(cells, node, (struct area){box.column + 1, box.row, box.columns - 2, 1},
                has_role_inside ? term : node->role);
     int width = box.columns - 3;
-    int used = cells_put(cells, box.column + 2, box.row + 1, width, has_role_inside ? node->style : STYLE_DIM,
-                         has_role_inside ? node->role : term);
-    if (node->is_cut_off && !has_role_inside)
-        cells_put_right(cells, box.column + 2 + used, box.row + 1, width - used, STYLE_BAD, "cut off ");
+    cells_put(cells, box.column + 2, box.row + 1, width, has_role_inside ? node->style : STYLE_DIM,
+              has_role_inside ? node->role : term);
     if (node->has_timer && !(is_small && node->votes))
         draw_timer(cells, node, box);
     if (!is_small || !node->has_timer || node->votes)
         draw_votes(canvas, node, (struct area){box.column + 2 - is_small, box.row + 2, width + is_small, 1},
                    is_small);
     draw_frame(canvas, node, box);
+}
+
+/* ---- partitions ---- */
+
+static bool is_right(const struct canvas *canvas, int node)
+{
+    return (canvas->right & LANES_BIT(node)) != 0;
+}
+
+static int wall_column(const struct canvas *canvas)
+{
+    return canvas->sides[1].column - (WALL_COLUMNS + 1) / 2;
+}
+
+static void draw_partition(const struct canvas *canvas)
+{
+    const struct ring *ring = canvas->ring;
+    struct area area = canvas->sides[0];
+    int column = wall_column(canvas), middle = area.row + (area.rows - 1) / 2;
+    cells_put(canvas->cells, column - 1, middle, 3, STYLE_BAD, "cut");
+    for (int row = area.row - 1; row < area.row + area.rows; row++)
+        if (row != middle)
+            cells_draw(canvas->cells, column, row, STYLE_BAD, canvas->cells->unicode ? L'┃' : L'|');
+    for (int side = 0; side < 2; side++) {
+        char text[64];
+        lanes_set nodes = side ? canvas->right : ~canvas->right;
+        int reached = ring_count_running(ring, ring_largest_group(ring, nodes));
+        bool has_majority = reached >= ring->needed;
+        area = canvas->sides[side];
+        snprintf(text, sizeof text, "%d of %d: %s majority", reached, ring->count,
+                 has_majority ? "the" : "no");
+        if (cells_width(text) > area.columns)
+            snprintf(text, sizeof text, "%smajority", has_majority ? "" : "no ");
+        int margin = area.columns > cells_width(text) ? (area.columns - cells_width(text)) / 2 : 0;
+        cells_put(canvas->cells, area.column + margin, area.row - 1, area.columns,
+                  has_majority ? STYLE_GOOD : STYLE_BAD, text);
+    }
 }
 
 /* ---- links and messages ---- */
@@ -231,13 +308,14 @@ static struct point middle_of(struct area area)
 }
 
 /* The part of a link between two frames, about one point for each dot. With many queens, it bends towards the
- * middle, so that it does not run behind their neighbours. */
+ * middle, so that it does not run behind their neighbours. The wall of a partition ends it. */
 static void find_path(const struct canvas *canvas, int from, int to, struct path *path)
 {
     struct point start = middle_of(canvas->boxes[from]), end = middle_of(canvas->boxes[to]);
     struct point bend = {(start.x + end.x) / 2, (start.y + end.y) / 2};
-    if (canvas->ring->count > FEW)
-        bend = middle_of(canvas->area);
+    bool crosses = is_right(canvas, from) != is_right(canvas, to);
+    if (canvas->ring->count > FEW && !crosses)
+        bend = middle_of(canvas->sides[is_right(canvas, from)]);
     double across = fmax(fabs(bend.x - start.x), fabs(end.x - bend.x)),
            down = fmax(fabs(bend.y - start.y), fabs(end.y - bend.y));
     int steps = (int)fmin(2 * fmax(2 * across, 4 * down) + 0.5, PATH_POINTS);
@@ -246,6 +324,8 @@ static void find_path(const struct canvas *canvas, int from, int to, struct path
         double done = (double)i / steps, left = 1 - done;
         struct point point = {left * left * start.x + 2 * left * done * bend.x + done * done * end.x,
                               left * left * start.y + 2 * left * done * bend.y + done * done * end.y};
+        if (crosses && abs((int)point.x - wall_column(canvas)) <= 1)
+            return;
         if (!contains(canvas->boxes[from], (int)point.x, (int)point.y) &&
             !contains(canvas->boxes[to], (int)point.x, (int)point.y))
             path->points[path->count++] = point;
@@ -290,7 +370,9 @@ static void draw_message(const struct canvas *canvas, const struct ring_message 
     find_path(canvas, message->from, message->to, &path);
     if (!path.count)
         return;
-    int head = (int)(message->part * (path.count - 1));
+    bool crosses = is_right(canvas, message->from) != is_right(canvas, message->to);
+    double part = crosses ? fmin(2 * message->part, 1) : message->part; /* it is lost half way */
+    int head = (int)(part * (path.count - 1));
     if (is_label) {
         for (int i = 0; i < head; i++)
             if (put_label(canvas, path.points[(head / 2 + i) % head], message->style, message->label))
@@ -306,39 +388,28 @@ static void draw_message(const struct canvas *canvas, const struct ring_message 
     put_label(canvas, tip, message->style, arrowhead(canvas, tip, aim));
 }
 
-static enum rank rank_of_link(const struct ring *ring, int one, int other)
+/* Only the links of a leader are drawn, and those that are cut, unless the wall stands for them. */
+static enum rank rank_of_link(const struct canvas *canvas, int one, int other)
 {
-    const struct ring_node *a = &ring->nodes[one], *b = &ring->nodes[other];
-    bool is_few = ring->count <= FEW;
-    if (a->is_down || b->is_down)
+    const struct ring_node *a = &canvas->ring->nodes[one], *b = &canvas->ring->nodes[other];
+    if (a->is_down || b->is_down || is_right(canvas, one) != is_right(canvas, other))
         return RANK_NONE;
-    if (a->cuts & LANES_BIT(other)) {
-        bool is_one_of_many = (a->is_cut_off || b->is_cut_off) && a->style != STYLE_LEADER &&
-                              b->style != STYLE_LEADER && !a->is_selected && !b->is_selected;
-        return is_few || !is_one_of_many ? RANK_CUT : RANK_NONE;
-    }
-    if (a->followers & LANES_BIT(other) || b->followers & LANES_BIT(one))
-        return RANK_FOLLOWED;
-    return is_few ? RANK_IDLE : RANK_NONE;
+    if (a->cuts & LANES_BIT(other))
+        return RANK_CUT;
+    return a->followers & LANES_BIT(other) || b->followers & LANES_BIT(one) ? RANK_FOLLOWED : RANK_NONE;
 }
 
-/* Idle links are dotted, and cut ones dashed. */
+/* Cut links are dashed. */
 static void draw_link(const struct canvas *canvas, int one, int other)
 {
-    static const struct {
-        enum style style;
-        int dash, period;
-    } looks[] = {[RANK_IDLE] = {STYLE_RULE, 1, 2},
-                 [RANK_FOLLOWED] = {STYLE_BAR, 1, 1},
-                 [RANK_CUT] = {STYLE_BAD, 1, 4}};
-    enum rank rank = rank_of_link(canvas->ring, one, other);
+    enum rank rank = rank_of_link(canvas, one, other);
     struct path path;
     if (rank == RANK_NONE)
         return;
     find_path(canvas, one, other, &path);
     for (int i = 0; i < path.count; i++)
-        if (i % looks[rank].period < looks[rank].dash)
-            plot(canvas, path.points[i], rank, looks[rank].style);
+        if (rank != RANK_CUT || i % 4 == 0)
+            plot(canvas, path.points[i], rank, rank == RANK_CUT ? STYLE_BAD : STYLE_BAR);
     if (rank == RANK_CUT && path.count && !put_label(canvas, path.points[path.count / 2], STYLE_BAD, "cut"))
         put_label(canvas, path.points[path.count / 2], STYLE_BAD, "/");
 }
@@ -361,12 +432,19 @@ void ring_draw(const struct ring *ring, struct cells *cells, struct area area)
     struct canvas canvas = {.ring = ring, .cells = cells, .area = area};
     if (!ring->count || area.rows < 1)
         return;
-    if (!place(ring->count, area, canvas.boxes)) {
+    lanes_set largest = ring_largest_group(ring, UINT64_MAX),
+              others = ~largest & UINT64_MAX >> (64 - ring->count);
+    canvas.right = others & LANES_BIT(0) ? largest : others; /* the first queen stays at the left */
+    if (canvas.right && !place(&canvas, ring->count))
+        canvas.right = 0;
+    if (!canvas.right && !place(&canvas, ring->count)) {
         cells_put(cells, area.column + 1, area.row, area.columns - 1, STYLE_DIM,
                   "The picture needs a larger window.");
         return;
     }
     canvas.inks = hive_calloc((size_t)area.columns * (size_t)area.rows, sizeof *canvas.inks);
+    if (canvas.right)
+        draw_partition(&canvas);
     for (int i = 0; i < ring->count; i++)
         draw_node(&canvas, &ring->nodes[i], canvas.boxes[i]);
     for (int i = 0; i < ring->message_count; i++)

@@ -48,6 +48,12 @@ struct ring {
 void ring_of_present(struct ring *ring, const struct view *view);
 void ring_of_step(struct ring *ring, const struct view *view);
 
+/* Of these nodes, the group with the most running ones that links join, directly or through others. */
+lanes_set ring_largest_group(const struct ring *ring, lanes_set nodes);
+
+/* Those that are neither down nor paused. */
+int ring_count_running(const struct ring *ring, lanes_set nodes);
+
 /* Timers and messages are known for the moment that is shown. */
 bool ring_has_motion(const struct view *view);
 

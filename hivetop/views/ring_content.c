@@ -45,6 +45,40 @@ static void connect_to_keys(struct ring *ring, const struct view *view, int at)
     ring->nodes[at].tag = TAG(TAG_NODE, at);
 }
 
+/* ---- partitions ---- */
+
+int ring_count_running(const struct ring *ring, lanes_set nodes)
+{
+    int count = 0;
+    for (int i = 0; i < ring->count; i++)
+        count += nodes & LANES_BIT(i) && !ring->nodes[i].is_down && ring->nodes[i].style != STYLE_PAUSED;
+    return count;
+}
+
+/* A node that is down belongs to a group, but joins no others to it. */
+static lanes_set group_of(const struct ring *ring, int first)
+{
+    lanes_set group = LANES_BIT(first), before = 0;
+    while (group != before) {
+        before = group;
+        for (int i = 0; i < ring->count; i++)
+            if (group & LANES_BIT(i) && !ring->nodes[i].is_down)
+                group |= ~ring->nodes[i].cuts;
+    }
+    return group & UINT64_MAX >> (64 - ring->count);
+}
+
+lanes_set ring_largest_group(const struct ring *ring, lanes_set nodes)
+{
+    lanes_set largest = 0;
+    for (int i = 0; i < ring->count; i++) {
+        lanes_set group = nodes & LANES_BIT(i) && !ring->nodes[i].is_down ? group_of(ring, i) & nodes : 0;
+        if (!largest || ring_count_running(ring, group) > ring_count_running(ring, largest))
+            largest = group;
+    }
+    return largest;
+}
+
 /* ---- the present ---- */
 
 bool ring_has_motion(const struct view *view)

@@ -94,6 +94,36 @@ TEST(a_long_list_of_queens_makes_room_only_for_a_new_election)
     assert_lacks(scene, "ELECTION");
 }
 
+static void cut(struct model *model, const char *from, int first, int last)
+{
+    struct hive_health *health = &fixture_node(model, from)->health;
+    health->faults = hive_calloc(HIVE_QUEENS, sizeof *health->faults);
+    for (int queen = first; queen <= last; queen++) {
+        health->faults[health->fault_count].cut = true;
+        fixture_address('q', queen, health->faults[health->fault_count++].to);
+    }
+}
+
+TEST(a_partition_has_two_sides_and_a_single_cut_link_has_none)
+{
+    struct model *model = calm_model(scene, 5, 0);
+    show_screen(scene, &election_screen);
+    cut(model, "q1", 3, 5);
+    assert_lacks(scene, "of 5: ");
+    cut(model, "q2", 3, 5);
+    assert_shows(scene, "2 of 5: no majority");
+    assert_shows(scene, "3 of 5: the majority");
+    fixture_fail(model, "q5", -ECONNREFUSED);
+    assert_lacks(scene, "the majority");
+    for (int frame = 0; frame < 200; frame++) {
+        struct cells cells;
+        int columns = 40 + frame * 37 % 190, rows = 8 + frame * 11 % 53;
+        render(model, &scene->ui, columns, rows, false, &cells);
+        check_cells(&cells, columns, rows);
+        cells_finish(&cells);
+    }
+}
+
 TEST(idle_drones_share_a_line_once_they_would_displace_the_picture)
 {
     struct model *model = calm_model(scene, 5, 100);

@@ -136,7 +136,7 @@ TEST(the_filter_hides_no_logs)
 /* q1 has sent a heartbeat to each of the others, half of their way ago. */
 TEST(messages_travel_between_the_queens)
 {
-    static const char *const timers[] = {"q1 LEADER", "#....... 1.0s", "q3 follower"};
+    static const char *const timers[] = {"q1 LEADER", "timeout #....", "q3 follower"};
     open_log(scene);
     press(scene, "v");
     assert_ptr_equal(ui_screen(&scene->ui), &election_screen);
@@ -171,10 +171,10 @@ TEST(timers_are_frozen_with_the_picture_and_unknown_further_back)
     scene->ui.moment.is_frozen = true;
     scene->ui.moment.shown_ms = FIXTURE_UNIX_MS;
     assert_int_equal(raft_log_turn(&raft_log, &scene->ui), -1);
-    assert_shows(scene, "# 1.0s");
+    assert_shows(scene, "timeout ######");
     model_set_time(&scene->model, scene->model.now_ms - 2000, FIXTURE_UNIX_MS - 2000);
     assert_shows(scene, "the past has no timers");
-    assert_null(strstr(screen_text(scene, 80, 24, false), "0s "));
+    assert_null(strstr(screen_text(scene, 80, 24, false), "timeout"));
     raft_log_finish(&raft_log);
 }
 
