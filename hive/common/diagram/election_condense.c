@@ -181,8 +181,8 @@ static bool must_follow(const struct election_step *step, const struct election_
     return is_same_attempt || (is_of_candidacy(step) && later->actors & step->actors);
 }
 
-/* Moves one of the `count` steps before it down into this step. A shared row has the time and the count of its
- * last step, so nothing is drawn before it has happened. Returns the number of steps that are left. */
+/* Moves one of the `count` steps before it down into this step. A shared row has the time and the count of
+ * its last step, so nothing is drawn before it has happened. Returns the number of steps that are left. */
 static int merge(const struct election *election, const struct reduction *reduction,
                  struct election_step *step, struct election_step *kept, int count)
 {
