@@ -776,7 +776,7 @@ static void judge_working(const struct model *model, const struct summary *summa
     else if (has_cause)
         set(diagnosis, SEVERITY_WARNING, "DEGRADED", "not all is well");
     else if (report->shortfall[0])
-        set(diagnosis, SEVERITY_UNKNOWN, label_shortfall(report->shortfall), "%s", report->shortfall_detail);
+        set(diagnosis, SEVERITY_CALM, label_shortfall(report->shortfall), "%s", report->shortfall_detail);
     else if (summary->spare > 0)
         set(diagnosis, SEVERITY_WELL, "WELL", "all %ss%s are up; the cluster survives %d more failure%s",
             member, others, summary->spare, plural);

@@ -11,7 +11,7 @@
 
 #define DIAGNOSIS_TEXT_BYTES 512
 
-enum severity { SEVERITY_UNKNOWN, SEVERITY_WELL, SEVERITY_WARNING, SEVERITY_BAD };
+enum severity { SEVERITY_UNKNOWN, SEVERITY_WELL, SEVERITY_CALM, SEVERITY_WARNING, SEVERITY_BAD };
 
 struct diagnosis {
     enum severity severity;

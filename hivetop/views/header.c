@@ -322,6 +322,7 @@ static const char *draw_alert(const struct view *view, struct cells *cells, stru
         enum style style;
     } looks[] = {[SEVERITY_UNKNOWN] = {" ? ", STYLE_WARNING_BLOCK},
                  [SEVERITY_WELL] = {" ", STYLE_HEADING},
+                 [SEVERITY_CALM] = {" ", STYLE_HEADING},
                  [SEVERITY_WARNING] = {" ! ", STYLE_WARNING_BLOCK},
                  [SEVERITY_BAD] = {" x ", STYLE_BAD_BLOCK}};
     const struct diagnosis *diagnosis = view->is_past ? &view->ui->moment.live : &view->diagnosis;

@@ -127,6 +127,26 @@ TEST(a_client_is_reset_if_no_target_accepts)
     finish(f);
 }
 
+static void probe_until(struct fixture *f, bool is_reached)
+{
+    for (int i = 0; relay_probe(f->relay) != is_reached; i++) {
+        assert_true(i < LONG_MS / 2);
+        uv_run(&f->loop, UV_RUN_NOWAIT);
+        poll(NULL, 0, 1);
+    }
+}
+
+TEST(a_probe_finds_a_target_that_refuses_and_is_not_seen_by_one_that_listens)
+{
+    struct fixture *f = &(struct fixture){0};
+    start(f, LONG_MS, LONG_MS);
+    probe_until(f, false);
+    assert_false(listen(f->first.socket, 8));
+    probe_until(f, true); /* the backup still refuses */
+    assert_int_equal(poll(&(struct pollfd){.fd = f->first.socket, .events = POLLIN}, 1, 0), 0);
+    finish(f);
+}
+
 static void count(const char *address, void *context)
 {
     (void)address;
