@@ -44,7 +44,10 @@ static bool write_marks(const struct view *view, struct notice *notice)
     format_append(notice->text, sizeof notice->text, "Actions apply to the marked nodes:");
     for (size_t i = 0; i < count; i++)
         format_append(notice->text, sizeof notice->text, " %s", marked[i]->name);
-    format_append(notice->text, sizeof notice->text, ". Esc unmarks them.");
+    const struct ui *ui = view->ui;
+    bool is_escape_taken = ui->top->below || ui->lists.find[0] || ui->lists.is_filtered ||
+                           ui->selection.panel == UI_PANEL_EVENTS;
+    format_append(notice->text, sizeof notice->text, is_escape_taken ? "." : ". Esc unmarks them.");
     return true;
 }
 

@@ -52,8 +52,6 @@ struct view {
     struct election_view election;
     /* Something moves, so the next frame is due after PLAYER_FRAME_MS. */
     bool is_moving;
-    /* A page covers the screen, so the second line offers no keys. */
-    bool is_covered;
     /* There is a safety violation. */
     bool is_broken;
     /* A moment of the last hour is shown; then the second line is about the present. */
