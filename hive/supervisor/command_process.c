@@ -10,10 +10,10 @@
 #include <unistd.h>
 
 #include "base/spawn.h"
+#include "base/terminal_modes.h"
 #include "hive/memory.h"
 #include "supervisor/engine.h"
 #include "supervisor/supervisor.h"
-#include "supervisor/terminal_modes.h"
 
 static int open_streams(struct command_process *process, int streams[STREAMS])
 {

@@ -29,7 +29,7 @@
 #include "hive/memory.h"
 #include "hive/process.h"
 #include "process/children.h"
-#include "session/console.h"
+#include "process/console.h"
 
 #define REPORT_END_MS      1000 /* how often it reports which nodes it waits for */
 #define CHECK_DIRECTORY_MS 1000

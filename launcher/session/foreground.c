@@ -14,9 +14,9 @@
 #include "hive/clock.h"
 #include "hive/options.h"
 #include "process/children.h"
+#include "process/console.h"
 #include "process/ending.h"
 #include "process/logs.h"
-#include "session/console.h"
 #include "session/tmux.h"
 
 /* ---- hivetop ---- */

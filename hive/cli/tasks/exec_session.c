@@ -10,12 +10,12 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "base/terminal_modes.h"
 #include "cli/tasks/task.h"
 #include "hive/clock.h"
 #include "hive/http_client.h"
 #include "hive/memory.h"
 #include "hive/signature.h"
-#include "supervisor/terminal_modes.h"
 
 #define PART_BYTES (64 * 1024)
 #define RENEW_MS   3000

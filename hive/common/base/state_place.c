@@ -1,3 +1,4 @@
+/* Adds advice to the errors that an unsuitable folder for the state causes. */
 #include "base/state_place.h"
 
 #include <errno.h>

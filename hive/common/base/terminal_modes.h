@@ -1,7 +1,7 @@
 /* The modes of a user's terminal that a command's terminal must share: its encoding, flow control and special
  * keys. In JSON they have the names of stty(1), as their numbers differ between machines. Thread-safe. */
-#ifndef SUPERVISOR_TERMINAL_MODES_H
-#define SUPERVISOR_TERMINAL_MODES_H
+#ifndef BASE_TERMINAL_MODES_H
+#define BASE_TERMINAL_MODES_H
 
 #include <termios.h>
 

@@ -1,6 +1,6 @@
 /* hivetop shares the terminal and process group of this process, so that it can read the keyboard, and
  * Ctrl-Z and fg work for both. */
-#include "session/console.h"
+#include "process/console.h"
 
 #include <poll.h>
 #include <signal.h>

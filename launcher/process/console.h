@@ -1,7 +1,7 @@
 /* The terminal of a launcher that prints events. It shares it with the shell, and with the hivetop that Enter
  * opens. Main thread only. */
-#ifndef SESSION_CONSOLE_H
-#define SESSION_CONSOLE_H
+#ifndef PROCESS_CONSOLE_H
+#define PROCESS_CONSOLE_H
 
 #include <stdbool.h>
 #include <sys/signalfd.h>

@@ -1,4 +1,5 @@
-#include "supervisor/terminal_modes.h"
+/* Two tables give each flag and key its name in JSON and its number on this machine. */
+#include "base/terminal_modes.h"
 
 static const struct mode {
     const char *name;
