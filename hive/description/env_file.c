@@ -21,7 +21,8 @@ struct parser {
     struct hive_lines lines;
     struct hive_assignment line;
     bool has_carriage_returns;
-    struct hive_buffer value; /* expanded */
+    struct hive_buffer value;      /* expanded */
+    struct hive_buffer references; /* see struct env_file */
     size_t earlier_bytes;
     struct hive_error *error;
 };
@@ -70,6 +71,26 @@ static bool is_reference(const struct parser *parser, const char *at)
            !is_for_drone(parser, at + 1);
 }
 
+/* ---- ports ---- */
+
+static void note_port(struct parser *parser, const char *at)
+{
+    if (strncmp(at, "$PORT_", strlen("$PORT_")) == 0)
+        hive_buffer_append(&parser->references, at, 1 + name_bytes(at + 1));
+}
+
+const char *env_file_port_references(const cJSON *references, const cJSON *variable)
+{
+    const cJSON *entry = hive_json_find(references, variable->string);
+    return entry ? entry->valuestring : variable->valuestring;
+}
+
+bool env_file_seems_to_want_port(const char *value)
+{
+    const char *at = strstr(value, "$PORT_");
+    return at && (at == value || strchr(":= ", at[-1]));
+}
+
 /* ---- expansion ---- */
 
 static int expand(struct parser *parser, const char *at, const char *end, int depth);
@@ -77,6 +98,12 @@ static int expand(struct parser *parser, const char *at, const char *end, int de
 static void append_variable(struct parser *parser, const char *name)
 {
     const char *value = look_up(parser, name);
+    const cJSON *earlier;
+    cJSON_ArrayForEach(earlier, parser->file->variables) {
+        if (value && earlier->valuestring == value)
+            hive_buffer_append_text(&parser->references,
+                                    env_file_port_references(parser->file->references, earlier));
+    }
     if (value)
         hive_buffer_append_text(&parser->value, value);
     else
@@ -122,6 +149,7 @@ static int expand(struct parser *parser, const char *at, const char *end, int de
         if (is_escape(parser, at)) {
             hive_buffer_format(&parser->value, "%c", hive_assignment_escape(*++at));
         } else if (!is_reference(parser, at)) {
+            note_port(parser, at);
             hive_buffer_append(&parser->value, at, 1);
         } else if (at[1] == '$') {
             hive_buffer_append(&parser->value, ++at, 1);
@@ -156,6 +184,8 @@ static void compare_value(const struct parser *parser)
     if (has_reference && parser->file->expansion == ENV_LITERAL_WITH_WARNING)
         warn(parser, "has a '$' that is passed as it is: to expand it, set 'env_file_expand: true' or "
                      "--env-file-expand; to keep it, use single quotes");
+    if (*line->start == '\'' && env_file_seems_to_want_port(line->value))
+        warn(parser, "has $PORT_ in single quotes, so new tasks get it as it is: for a port, remove them");
     if (has_other_escape)
         warn(parser, "has \\a, \\b, \\f, \\v or \\0, which are no escapes, unlike in Compose: write the "
                      "character itself, or \\\\ for a backslash");
@@ -227,17 +257,24 @@ static int add_variable(struct parser *parser)
     compare_value(parser);
     if (!has_quotes)
         compare_margins(parser);
+    hive_buffer_clear(&parser->references);
     if (parser->file->expansion == ENV_EXPANDED && *line->start != '\'') {
         parser->earlier_bytes += parser->value.size;
         hive_buffer_clear(&parser->value);
         if (expand(parser, line->start + has_quotes, line->end - has_quotes, 0))
             return -EINVAL;
         value = parser->value.size ? parser->value.data : "";
+    } else if (*line->start != '\'') {
+        for (const char *at = line->start; at < line->end; at += 1 + is_escape(parser, at))
+            note_port(parser, at);
     }
     if (!hive_is_utf8(value, strlen(value)))
         return REFUSE("the value of %.80s is not UTF-8: save the file as UTF-8", line->name);
     cJSON_DeleteItemFromObjectCaseSensitive(parser->file->variables, line->name);
     cJSON_AddStringToObject(parser->file->variables, line->name, value);
+    cJSON_DeleteItemFromObjectCaseSensitive(parser->file->references, line->name);
+    cJSON_AddStringToObject(parser->file->references, line->name,
+                            parser->references.size ? parser->references.data : "");
     return 0;
 }
 
@@ -258,6 +295,7 @@ int env_file_parse(const struct env_file *file, struct hive_buffer *content, str
         result = add_variable(&parser) ? hive_lines_locate(&parser.lines, -EINVAL, error) : 0;
     hive_lines_finish(&parser.lines);
     hive_buffer_finish(&parser.value);
+    hive_buffer_finish(&parser.references);
     return result;
 }
 

@@ -15,10 +15,19 @@ struct env_file {
     cJSON *variables;
     /* Gets file, line and cause, but no value. */
     void (*warn)(const char *message);
+    /* An object that gets, for each variable, those $PORT_NAME of its value that no quotes or escapes
+     * protect. */
+    cJSON *references;
 };
 
 /* Both return 0, or a negative errno with file, line and cause. The second decodes `content` in place. */
 int env_file_read(const struct env_file *file, struct hive_error *error);
 int env_file_parse(const struct env_file *file, struct hive_buffer *content, struct hive_error *error);
+
+/* The entry of the variable in `references`; without one, its whole value. */
+const char *env_file_port_references(const cJSON *references, const cJSON *variable);
+
+/* True if the value has $PORT_NAME where an address or an option would have a port. */
+bool env_file_seems_to_want_port(const char *value);
 
 #endif

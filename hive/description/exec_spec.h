@@ -41,6 +41,8 @@ struct exec_spec {
     char **argv;
     /* An object with texts; or NULL. */
     const cJSON *env;
+    /* See exec_spec_takes_ports. */
+    const cJSON *env_without_ports;
     /* An absolute path; NULL: a directory of its own. */
     const char *cwd;
     /* Name or number; NULL: the drone's. */
@@ -79,6 +81,12 @@ int exec_spec_load(const char *directory, const char *name, cJSON **document, st
 /* The text with each $NAME replaced by the value, since there is no shell that would do that. Owned by the
  * caller. */
 char *exec_spec_expand(const char *text, const char *name, const char *value);
+
+/* `words` is an array of texts, or NULL. */
+bool exec_spec_has_word(const cJSON *words, const char *wanted);
+
+/* True if $PORT_NAME is replaced in this variable. Descriptions from before 1.2.0 have "*" for all. */
+bool exec_spec_takes_ports(const cJSON *env_without_ports, const char *variable);
 
 /* Appends the program and its arguments, quoted as for a shell. Anything else than a
  * valid specification gives nothing. */

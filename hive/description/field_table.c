@@ -42,6 +42,9 @@ const struct field field_table[] = {
      .letter = 'e', .argument = "NAME=VALUE",
      .help = "Set an environment variable; can be repeated",
      .update_help = "Add or change an environment variable; can be repeated"},
+    {ROW("env_without_ports", "env-without-ports", "env_without_ports", SET, 1_3), AT(env_without_ports),
+     .traits = FIELD_GROWS | FIELD_HAS_WORDS, .argument = "NAME",
+     .help = "Leave $PORT_... as it is in the value of this variable; can be repeated"},
     {ROW("ports", "port", "ports", SET, 1_0), AT(ports), .traits = FIELD_GROWS | FIELD_HAS_WORDS,
      .group = "Drone", .argument = "NAME",
      .help = "Choose a free port on the drone, and pass it in $PORT_NAME, which is also replaced in "

@@ -8,7 +8,7 @@
 #define FIELDS_MAX 64
 
 /* Nodes refuse a field that is newer than they are; scheduler/policy.h keeps it from them. */
-enum release { RELEASE_1_0, RELEASE_1_1, RELEASE_1_2, RELEASE_NEWEST = RELEASE_1_2 };
+enum release { RELEASE_1_0, RELEASE_1_1, RELEASE_1_2, RELEASE_1_3, RELEASE_NEWEST = RELEASE_1_3 };
 
 /* What a field is in JSON; and the type of its member in struct exec_spec. */
 enum field_type {

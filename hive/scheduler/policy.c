@@ -12,6 +12,7 @@ static const struct {
 } releases[RELEASE_NEWEST + 1] = {
     [RELEASE_1_1] = {DRONE_PROTOCOL_1_1, 4},
     [RELEASE_1_2] = {DRONE_PROTOCOL_1_2, 5},
+    [RELEASE_1_3] = {DRONE_PROTOCOL_1_3, 6},
 };
 
 static void read_labels(const cJSON *labels, struct resources *needs)

@@ -75,24 +75,35 @@ bool engine_end_stop(int descriptor)
     return has_succeeded;
 }
 
-int engine_pass_ports(const char *directory, const cJSON *names, const char *ports)
+static void append_with_ports(struct hive_buffer *lines, const char *line, const struct exec_spec *spec,
+                              const char *ports)
 {
-    struct hive_buffer content = {0};
-    const cJSON *name;
+    char *text = hive_strdup(line), *variable = hive_memdup(line, strcspn(line, "="));
+    const cJSON *name, *names = exec_spec_takes_ports(spec->env_without_ports, variable) ? spec->ports : NULL;
+    cJSON_ArrayForEach(name, names) {
+        char *reference = hive_format("PORT_%s", name->valuestring), *before = text, number[16];
+        snprintf(number, sizeof number, "%d", (int)ports_find(ports, name->valuestring));
+        text = exec_spec_expand(before, reference, number);
+        free(before);
+        free(reference);
+    }
+    hive_buffer_format(lines, "%s\n", text);
+    free(variable);
+    free(text);
+}
+
+int engine_pass_ports(const char *directory, const struct exec_spec *spec, const char *ports)
+{
+    struct hive_buffer content = {0}, lines = {0};
     char *path = hive_format("%s/" SUPERVISOR_ENV_FILE, directory);
     int result = hive_file_read(path, HIVE_BODY_BYTES, &content, NULL);
-    char *text = hive_buffer_take(&content);
-    bool has_ports = strstr(text, "$PORT_") != NULL;
-    cJSON_ArrayForEach(name, names) {
-        char *variable = hive_format("PORT_%s", name->valuestring), *before = text, number[16];
-        snprintf(number, sizeof number, "%d", (int)ports_find(ports, name->valuestring));
-        text = exec_spec_expand(before, variable, number);
-        free(before);
-        free(variable);
+    if (!result && content.size && strstr(content.data, "$PORT_")) {
+        for (char *rest = content.data; rest && *rest;)
+            append_with_ports(&lines, strsep(&rest, "\n"), spec, ports);
+        result = task_directory_write(directory, SUPERVISOR_ENV_FILE, lines.data, lines.size);
     }
-    if (!result && has_ports)
-        result = task_directory_write(directory, SUPERVISOR_ENV_FILE, text, strlen(text));
-    free(text);
+    hive_buffer_finish(&lines);
+    hive_buffer_finish(&content);
     free(path);
     return result;
 }

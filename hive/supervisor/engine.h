@@ -3,8 +3,7 @@
 #ifndef SUPERVISOR_ENGINE_H
 #define SUPERVISOR_ENGINE_H
 
-#include <cjson/cJSON.h>
-#include <stdbool.h>
+#include "description/exec_spec.h"
 
 /* True if the engine has made the container. Once that has ended, podman 5 removes the evidence. */
 bool engine_has_container(const char *directory);
@@ -23,6 +22,6 @@ bool engine_end_stop(int descriptor);
 #define ENGINE_DATA_MOUNT "/hive-data"
 
 /* Replaces each $PORT_NAME in the container's variables; see ports.h. 0 or a negative errno. */
-int engine_pass_ports(const char *directory, const cJSON *names, const char *ports);
+int engine_pass_ports(const char *directory, const struct exec_spec *spec, const char *ports);
 
 #endif

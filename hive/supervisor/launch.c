@@ -32,6 +32,9 @@ static void pass_variable(const struct launch *launch, const char *name, const c
         *word = exec_spec_expand(*word, name, value);
     cJSON *variable;
     cJSON_ArrayForEach(variable, launch->spec->env) {
+        if (strcmp(name, EXEC_SPEC_DATA) != 0 &&
+            !exec_spec_takes_ports(launch->spec->env_without_ports, variable->string))
+            continue;
         variable->valuestring = exec_spec_expand(variable->valuestring, name, value);
         setenv(variable->string, variable->valuestring, 1);
     }

@@ -616,7 +616,7 @@ static int run(struct supervisor *supervisor, mode_t mask)
 {
     int chosen = begin_or_resume(supervisor);
     if (!chosen && supervisor->is_container)
-        chosen = engine_pass_ports(supervisor->directory, supervisor->spec.ports, supervisor->status.ports);
+        chosen = engine_pass_ports(supervisor->directory, &supervisor->spec, supervisor->status.ports);
     commands_init(&supervisor->commands);
     supervisor->status.state = FSM_TASK_RUNNING;
     supervisor->status.is_starting = true;

@@ -15,11 +15,12 @@ static void warn(const char *message)
 
 static cJSON *parse(const uint8_t *data, size_t size, enum env_expansion expansion)
 {
-    struct env_file file = {"f", expansion, cJSON_CreateObject(), warn};
+    struct env_file file = {"f", expansion, cJSON_CreateObject(), warn, cJSON_CreateObject()};
     struct hive_buffer content = {0};
     hive_buffer_append(&content, data, size);
     has_warned = false;
     env_file_parse(&file, &content, NULL);
+    cJSON_Delete(file.references);
     hive_buffer_finish(&content);
     return file.variables;
 }

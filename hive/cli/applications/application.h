@@ -2,7 +2,7 @@
 #ifndef CLI_APPLICATION_H
 #define CLI_APPLICATION_H
 
-#include "hive/json.h"
+#include "cli/cli.h"
 
 #define APPLICATION_FILE    "hive.yaml"
 #define APPLICATION_ENTRIES 256
@@ -14,7 +14,8 @@ struct application_entry {
     const char *name;
     const cJSON *node; /* in the tree */
     bool is_service;
-    cJSON *request; /* for POST /submit_task; NULL before application_translate */
+    cJSON *request;       /* for POST /submit_task; NULL before application_translate */
+    bool has_other_ports; /* than those that its variables request */
 };
 
 struct application {
@@ -62,6 +63,13 @@ void application_compare(const cJSON *task, const cJSON *request, cJSON *lines);
 #define APPLICATION_DATA_TO_COME INT64_MAX
 
 bool application_has_data(const struct application_entry *entry);
+
+/* The answer to GET /data, in which data that the application would take over counts as its own. Without an
+ * application, the name is empty. Owned by the caller. */
+cJSON *application_list_data(const struct cli *cli, const char *application, enum hive_exit *result);
+
+/* Prints which of these `directories` the task of the request takes over. */
+void application_report_inheritance(const char *application, const cJSON *request, const cJSON *directories);
 
 /* The log index at which the entry's newest data began empty, by the `directories` of GET /data. 0: it has
  * none, or only older or adopted data; APPLICATION_DATA_TO_COME: a part does not exist yet. */

@@ -1,10 +1,25 @@
 /* The age and condition of an application's data, which decide whether a job must run again, and can. */
 #include "cli/applications/application.h"
+#include "cli/cli.h"
+#include "hive/memory.h"
 #include "state/services.h"
 
 bool application_has_data(const struct application_entry *entry)
 {
     return cJSON_IsTrue(hive_json_find(application_program(entry->request), "data"));
+}
+
+cJSON *application_list_data(const struct cli *cli, const char *application, enum hive_exit *result)
+{
+    char *path = hive_format("/data?limit=%d&heir=%s", HIVE_LIST_ENTRIES, application);
+    cJSON *json = cli_get_pages(cli, path, "directories", result);
+    free(path);
+    return json;
+}
+
+static bool is_inherited(const cJSON *directory)
+{
+    return cJSON_IsTrue(hive_json_find(directory, "inherited"));
 }
 
 /* Data without a generation is from a cluster that does not record owners yet. */
@@ -15,7 +30,8 @@ static bool is_data_of(const cJSON *directory, const char *application, const ch
     hive_json_string(directory, "name", &label, NULL);
     hive_json_string(directory, "application", &owner, NULL);
     hive_json_int(directory, "generation", 0, INT64_MAX, &generation, NULL);
-    return fsm_name_matches(label, owner, name) && (!generation || strcmp(owner, application) == 0);
+    return fsm_name_matches(label, owner, name) &&
+           (!generation || is_inherited(directory) || strcmp(owner, application) == 0);
 }
 
 static const cJSON *find_directory(const cJSON *directories, const char *application, const char *entry,
@@ -29,6 +45,23 @@ static const cJSON *find_directory(const cJSON *directories, const char *applica
             return directory;
     }
     return NULL;
+}
+
+void application_report_inheritance(const char *application, const cJSON *request, const cJSON *directories)
+{
+    const char *name = "";
+    int64_t slots = 1;
+    hive_json_string(request, "name", &name, NULL);
+    hive_json_int(request, "replicas", 0, HIVE_REPLICAS, &slots, NULL);
+    for (int slot = 1; slot <= slots && cJSON_IsTrue(hive_json_find(application_program(request), "data"));
+         slot++) {
+        const cJSON *directory = find_directory(directories, application, name, slot);
+        const char *owner = "no application";
+        hive_json_string(directory, "application", &owner, NULL);
+        if (is_inherited(directory))
+            cli_fail(HIVE_EXIT_OK, "%s takes over the data %s.%d, which has belonged to %s", name, name, slot,
+                     owner);
+    }
 }
 
 int64_t application_data_index(const struct application *application, const struct application_entry *entry,

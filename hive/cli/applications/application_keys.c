@@ -7,8 +7,8 @@
 #include "base/parse.h"
 #include "cli/applications/application.h"
 #include "cli/tasks/copies.h"
-#include "cli/tasks/draft.h"
 #include "cli/tasks/first_lines.h"
+#include "cli/tasks/port_variables.h"
 #include "drone/drivers.h"
 #include "hive/encoding.h"
 #include "hive/memory.h"
@@ -19,7 +19,7 @@
 
 struct reader {
     const struct application *application;
-    const struct application_entry *entry;
+    struct application_entry *entry;
     struct draft draft;
     const cJSON *at; /* the node that an error is about */
     struct hive_error *error;
@@ -100,7 +100,10 @@ static int set_variable(struct reader *reader, const char *name, const char *wri
         return REFUSE("the variable has no value, and is not set for this command; \"\" is an empty value");
     if (written && refuse_substitution(reader, written))
         return -EINVAL;
-    return draft_set_item(&reader->draft, field_find("env"), name, value, reader->error);
+    int result = draft_set_item(&reader->draft, field_find("env"), name, value, reader->error);
+    if (!written) /* what the shell has is complete, such as a password */
+        cJSON_AddStringToObject(reader->draft.references, name, "");
+    return result;
 }
 
 static int read_variable(struct reader *reader, const cJSON *item, bool has_key)
@@ -292,7 +295,7 @@ static void add_used_ports(struct draft *draft, const cJSON *texts)
     const cJSON *text;
     cJSON_ArrayForEach(text, texts) {
         if (cJSON_IsString(text))
-            draft_add_used_ports(draft, text->valuestring);
+            draft_add_used_ports(draft, text->valuestring, true);
     }
 }
 
@@ -302,8 +305,10 @@ static int read_keys(struct reader *reader)
     for (const struct field *field = field_table; field->name; field++) {
         if (strcmp(field->name, "ports") == 0) /* the variables are known by now */
             add_used_ports(&reader->draft, hive_json_find(program, "argv"));
-        if (strcmp(field->name, "check") == 0) /* and so are the ports */
-            draft_add_ports_of_variables(&reader->draft, NULL);
+        if (strcmp(field->name, "check") == 0) { /* and so are the ports */
+            reader->entry->has_other_ports = hive_json_has(program, "ports");
+            port_variables_settle(&reader->draft, NULL);
+        }
         const cJSON *outer = field->key ? hive_json_find(mapping, key_of(field, false)) : NULL;
         const cJSON *node = is_of_check(field) ? hive_json_find(outer, key_of(field, true)) : outer;
         if (node && read_key(reader, field, node))
@@ -330,7 +335,9 @@ int application_translate(struct application *application, struct hive_error *er
             cJSON_AddNumberToObject(entry->request, "replicas", 1);
         else
             cJSON_AddStringToObject(entry->request, "restart", "never");
-        if (check_outline(&reader) || read_keys(&reader))
+        bool is_wrong = check_outline(&reader) || read_keys(&reader);
+        cJSON_Delete(reader.draft.references);
+        if (is_wrong)
             return application_locate(application, reader.at, error);
         first_lines_warn(reader.draft.program);
     }

@@ -3,6 +3,7 @@
 #include "cli/applications/application.h"
 #include "cli/tasks/failure.h"
 #include "cli/tasks/file_differences.h"
+#include "cli/tasks/port_variables.h"
 #include "cli/tasks/program.h"
 #include "cli/tasks/projects.h"
 #include "cli/tasks/wait.h"
@@ -31,6 +32,7 @@ struct step {
     char id[HIVE_ID_BYTES];
     int revision;
     bool is_ready;
+    bool has_ended; /* for hive down: its task, and all that depend on it */
     /* Of the newest data that it has or depends on, also through others; see application_data_index. */
     int64_t data_index;
 };
@@ -162,6 +164,11 @@ static enum hive_exit plan(const struct apply *apply, const struct application_e
     snprintf(step->id, sizeof step->id, "%s", task.id);
     step->revision = task.revision;
     step->differences = cJSON_CreateArray();
+    if (!hive_json_has(entry->node, "env_without_ports"))
+        port_variables_keep_meaning(
+            application_program(step->task),
+            cJSON_GetObjectItemCaseSensitive(entry->request, application_program(entry->request)->string),
+            entry->has_other_ports);
     application_compare(step->task, entry->request, step->differences);
     file_differences_list(&apply->cli, application_program(step->task), step->task && runs_once(step->task),
                           entry->request, step->differences);
@@ -181,13 +188,6 @@ static enum hive_exit plan(const struct apply *apply, const struct application_e
     return result;
 }
 
-static cJSON *get_data(const struct cli *cli, enum hive_exit *result)
-{
-    char path[32];
-    snprintf(path, sizeof path, "/data?limit=%d", HIVE_LIST_ENTRIES);
-    return cli_get_pages(cli, path, "directories", result);
-}
-
 /* A job's success does not count for data that is newer than the job, or if its own data is gone. */
 static enum hive_exit plan_for_data(struct apply *apply, size_t index)
 {
@@ -195,7 +195,7 @@ static enum hive_exit plan_for_data(struct apply *apply, size_t index)
     struct step *step = &apply->steps[index];
     enum hive_exit result = HIVE_EXIT_OK;
     if (!apply->data && application_has_data(entry))
-        apply->data = get_data(&apply->cli, &result);
+        apply->data = application_list_data(&apply->cli, apply->application.name, &result);
     int64_t own = application_data_index(&apply->application, entry,
                                          hive_json_find(apply->data, "directories")),
             needed = 0;
@@ -294,7 +294,7 @@ static enum hive_exit await_data(const struct apply *apply, const struct applica
     cli.is_patient = !apply->wait.deadline_ms;
     for (int pause_ms = 0; !result; pause_ms = cli_longer_pause(pause_ms)) {
         cli_pause(pause_ms);
-        cJSON *data = get_data(&cli, &result);
+        cJSON *data = application_list_data(&cli, apply->application.name, &result);
         const char *fault =
             application_data_fault(&apply->application, job, hive_json_find(data, "directories"));
         if (result || !fault) {
@@ -380,11 +380,17 @@ static enum hive_exit post(struct apply *apply, struct step *step, const char *c
     return result;
 }
 
-static enum hive_exit stop(struct apply *apply, struct step *step)
+static enum hive_exit begin_stop(struct apply *apply, struct step *step)
 {
     apply->cli.harmless_problem = "finished";
     enum hive_exit result = post(apply, step, "/stop", NULL);
     apply->cli.harmless_problem = NULL;
+    return result;
+}
+
+static enum hive_exit stop(struct apply *apply, struct step *step)
+{
+    enum hive_exit result = begin_stop(apply, step);
     return result ? result : await_goal(apply, CLI_GOAL_ENDED, step->id, 0);
 }
 
@@ -454,6 +460,9 @@ static enum hive_exit take_step(struct apply *apply, size_t index)
             result = await_entry(apply, i);
     if (!result && apply->must_prune)
         result = free_ports(apply, entry);
+    if (!result && step->action != KEEP && step->action != STOP)
+        application_report_inheritance(apply->application.name, entry->request,
+                                       hive_json_find(apply->data, "directories"));
     if (!result && step->action != KEEP && !apply->is_dry)
         result = step->action == STOP ? stop(apply, step) : change(apply, entry, step);
     if (result)
@@ -492,12 +501,78 @@ static enum hive_exit bring_up(struct apply *apply)
     return result;
 }
 
+/* Dependents come later in the order. */
+static bool has_dependents_left(const struct apply *apply, size_t index)
+{
+    const struct application_entry *entries = apply->application.entries;
+    for (size_t i = index + 1; i < apply->application.count; i++)
+        if (!apply->steps[i].has_ended && application_depends_on(&entries[i], entries[index].name))
+            return true;
+    return false;
+}
+
+/* Stops all that nothing depends on any more. */
+static enum hive_exit stop_unneeded(struct apply *apply)
+{
+    enum hive_exit result = HIVE_EXIT_OK;
+    for (size_t i = apply->application.count; i-- > 0 && !result;) {
+        struct step *step = &apply->steps[i];
+        if (step->action == STOP || has_dependents_left(apply, i))
+            continue;
+        step->action = STOP;
+        step->has_ended = !step->task || apply->is_dry;
+        snprintf(step->id, sizeof step->id, "%s", hive_task_of(step->task).id);
+        if (!step->has_ended)
+            result = begin_stop(apply, step);
+    }
+    return result;
+}
+
+/* One listing serves all entries. If it fails, or the time is up, the usual wait for `awaited` takes over. */
+static enum hive_exit find_ended(struct apply *apply, struct step *awaited)
+{
+    enum hive_exit result;
+    struct cli cli = apply->cli;
+    cli_wait_begin(&cli, &apply->wait);
+    cJSON *all = cli_task_unfinished(&cli, &result);
+    bool is_stuck = result || (cli.deadline_ms && hive_clock_monotonic_ms() >= cli.deadline_ms);
+    const cJSON *listed, *list = hive_json_find(all, "tasks");
+    bool is_listed[APPLICATION_ENTRIES] = {false};
+    cJSON_ArrayForEach(listed, list) {
+        struct hive_task task = hive_task_of(listed);
+        for (size_t i = 0; i < apply->application.count; i++) {
+            const char *id = apply->steps[i].id;
+            is_listed[i] |=
+                !strcmp(task.id, id) || !strcmp(task.service, id) || !strcmp(task.scheduled_by, id);
+        }
+    }
+    cJSON_Delete(all);
+    result = HIVE_EXIT_OK;
+    for (size_t i = 0; i < apply->application.count && !result; i++) {
+        struct step *step = &apply->steps[i];
+        if (step->action != STOP || step->has_ended || (is_stuck ? step != awaited : is_listed[i]))
+            continue;
+        if (is_stuck || runs_once(step->task)) /* a job can be lost instead */
+            result = await_goal(apply, CLI_GOAL_ENDED, step->id, 0);
+        step->has_ended = !result;
+    }
+    return result;
+}
+
 static enum hive_exit take_down(struct apply *apply)
 {
     enum hive_exit result = find_unfinished(apply);
-    for (size_t i = apply->application.count; i-- > 0 && !result;)
-        if (apply->steps[i].task)
-            result = drop(apply, apply->steps[i].task, STOP);
+    for (size_t i = apply->application.count; i-- > 0 && !result;) {
+        struct step *step = &apply->steps[i];
+        for (int pause_ms = 0; !step->has_ended && !result; pause_ms = cli_longer_pause(pause_ms)) {
+            cli_pause(pause_ms);
+            result = stop_unneeded(apply);
+            if (!result && !step->has_ended)
+                result = find_ended(apply, step);
+        }
+        if (!result && step->task)
+            report(apply, apply->application.entries[i].name, step);
+    }
     if (!result)
         result = drop_others(apply, STOP);
     if (!result && !apply->report->child && !apply->cli.json)

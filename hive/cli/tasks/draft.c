@@ -7,6 +7,7 @@
 #include "base/parse.h"
 #include "base/task_files.h"
 #include "cli/cli.h"
+#include "description/exec_spec.h"
 #include "hive/encoding.h"
 #include "hive/memory.h"
 #include "relay/relay.h"
@@ -45,6 +46,7 @@ void draft_init(struct draft *draft, bool is_container, const cJSON *program, co
 {
     *draft = (struct draft){.request = cJSON_CreateObject(),
                             .program = program ? cJSON_Duplicate(program, true) : cJSON_CreateObject(),
+                            .references = cJSON_CreateObject(),
                             .directory = directory};
     cJSON_AddItemToObject(draft->request, is_container ? "container" : "exec", draft->program);
     draft->env = items_of(draft, "env", cJSON_CreateObject);
@@ -101,22 +103,13 @@ static int add_port(struct draft *draft, const char *name, struct hive_error *er
     return add_to_set(draft, field_find("ports"), name);
 }
 
-static bool has_port(const struct draft *draft, const char *name)
-{
-    const cJSON *port, *ports = hive_json_find(draft->program, "ports");
-    cJSON_ArrayForEach(port, ports) {
-        if (strcmp(port->valuestring, name) == 0)
-            return true;
-    }
-    return false;
-}
-
-static void use_ports(struct draft *draft, const char *text, bool may_add)
+void draft_add_used_ports(struct draft *draft, const char *text, bool may_add)
 {
     for (const char *at = text; (at = strstr(at, "$PORT_")); at++) {
         char *variable = hive_memdup(at + 1, strspn(at + 1, NAME_CHARACTERS));
         const char *name = variable + strlen("PORT_");
-        bool is_new = *name && !hive_json_has(draft->env, variable) && !has_port(draft, name);
+        bool is_new = *name && !hive_json_has(draft->env, variable) &&
+                      !exec_spec_has_word(hive_json_find(draft->program, "ports"), name);
         if (is_new && may_add)
             add_to_set(draft, field_find("ports"), name);
         else if (is_new)
@@ -128,26 +121,15 @@ static void use_ports(struct draft *draft, const char *text, bool may_add)
     }
 }
 
-void draft_add_used_ports(struct draft *draft, const char *text)
-{
-    use_ports(draft, text, true);
-}
-
-void draft_add_ports_of_variables(struct draft *draft, const cJSON *old)
-{
-    bool has_none = cJSON_GetArraySize(hive_json_find(draft->program, "ports")) == 0;
-    for (const cJSON *variable = draft->env->child; variable; variable = variable->next)
-        if (cJSON_IsString(variable) && !cJSON_Compare(variable, hive_json_find(old, variable->string), true))
-            use_ports(draft, variable->valuestring, has_none);
-}
-
 int draft_set_item(struct draft *draft, const struct field *field, const char *name, const char *text,
                    struct hive_error *error)
 {
     cJSON *map = items_of(draft, field->name, cJSON_CreateObject);
     char listen[HIVE_ADDRESS_BYTES];
-    if (!is(field, "publish"))
+    if (!is(field, "publish")) {
+        cJSON_DeleteItemFromObjectCaseSensitive(draft->references, name);
         return put(map, name, cJSON_CreateString(text));
+    }
     if (relay_parse_listen(text, listen))
         return REFUSE("must have PORT or IP:PORT for '%.40s', such as 8000 or 0.0.0.0:8000", name);
     if (hive_json_has(map, name))
@@ -188,7 +170,11 @@ static int add_env_file(struct draft *draft, const char *name, struct hive_error
 {
     bool is_relative = draft->directory && *name != '/';
     char *path = is_relative ? hive_format("%s/%s", draft->directory, name) : hive_strdup(name);
-    int result = env_file_read(&(struct env_file){path, draft->expansion, draft->env, warn}, error);
+    int result =
+        env_file_read(&(struct env_file){path, draft->expansion, draft->env, warn, draft->references}, error);
+    for (const cJSON *read = draft->references->child; read; read = read->next)
+        if (*read->valuestring) /* an earlier version of the file may have had quotes */
+            draft_clear_item(draft, field_find("env_without_ports"), read->string);
     free(path);
     return result;
 }

@@ -9,6 +9,8 @@
 struct draft {
     /* The caller deletes the request. The others are parts of it. */
     cJSON *request, *program, *env;
+    /* As in struct env_file. The caller deletes it. */
+    cJSON *references;
     /* Names of local files are relative to this; NULL: to the present directory. */
     const char *directory;
     enum env_expansion expansion;
@@ -30,12 +32,7 @@ void draft_clear(struct draft *draft, const struct field *field);
 /* Removes the item with this name or path. False if there is none. */
 bool draft_clear_item(struct draft *draft, const struct field *field, const char *name);
 
-/* Adds a port for each $PORT_NAME in the text that is no variable of the draft. */
-void draft_add_used_ports(struct draft *draft, const char *text);
-
-/* The same for the values of its variables, except those that `old` (may be NULL) has, too. Call it when all
- * other ports are known: if there are any, it only warns. Another port would change programs of version
- * 1.1.0, and the port of their check. */
-void draft_add_ports_of_variables(struct draft *draft, const cJSON *old);
+/* Adds a port for each $PORT_NAME in the text that is no variable of the draft, or else warns of it. */
+void draft_add_used_ports(struct draft *draft, const char *text, bool may_add);
 
 #endif

@@ -5,8 +5,8 @@
 
 #include "base/cron.h"
 #include "cli/tasks/copies.h"
-#include "cli/tasks/draft.h"
 #include "cli/tasks/first_lines.h"
+#include "cli/tasks/port_variables.h"
 #include "hive/memory.h"
 #include "hive/signature.h"
 
@@ -134,8 +134,8 @@ static int settle_ports(const struct run *run, struct draft *draft, const cJSON 
     }
     const struct hive_strings *words = given(run, "argv");
     for (size_t i = 0; i < words->count; i++)
-        draft_add_used_ports(draft, words->items[i]);
-    draft_add_ports_of_variables(draft, hive_json_find(old, "env"));
+        draft_add_used_ports(draft, words->items[i], true);
+    port_variables_settle(draft, old);
     return 0;
 }
 
@@ -269,7 +269,9 @@ char *cli_program_build_body(const struct run *run, const cJSON *service)
 {
     struct draft draft;
     struct hive_error error;
-    if (!build(run, service, &draft, &error))
+    int result = build(run, service, &draft, &error);
+    cJSON_Delete(draft.references);
+    if (!result)
         return hive_json_print_and_delete(draft.request);
     cli_fail(HIVE_EXIT_USAGE, "%s", error.message);
     cJSON_Delete(draft.request);

@@ -4,6 +4,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "cli/applications/application.h"
 #include "cli/tasks/program.h"
 #include "cli/tasks/projects.h"
 #include "cli/tasks/wait.h"
@@ -135,6 +136,21 @@ static char *add_pipe(const struct run *run, char *body)
     return hive_json_print_and_delete(json);
 }
 
+static void report_inheritance(const struct cli *cli, const char *body)
+{
+    enum hive_exit ignored;
+    const char *application = "";
+    cJSON *request = hive_json_parse_object(body, strlen(body), NULL);
+    const cJSON *program = application_program(request);
+    hive_json_string(hive_json_find(program, "env"), APPLICATION_VARIABLE, &application, NULL);
+    if (hive_json_has(program, "data") && !*application) {
+        cJSON *data = application_list_data(cli, application, &ignored);
+        application_report_inheritance(application, request, hive_json_find(data, "directories"));
+        cJSON_Delete(data);
+    }
+    cJSON_Delete(request);
+}
+
 int cli_run(const struct hive_command *command, int argc, char **argv)
 {
     struct run run = {.cli.timeout_ms = CLI_TIMEOUT_MS, .cli.check_with = "hive tasks"};
@@ -159,6 +175,7 @@ int cli_run(const struct hive_command *command, int argc, char **argv)
     if (body && result != HIVE_EXIT_OK) {
         cli_fail(result, "%s", error.message);
     } else if (body && (result = cli_projects_send_text(&run.cli, &body)) == HIVE_EXIT_OK) {
+        report_inheritance(&run.cli, body);
         body = cli_program_seal(&run.cli, body);
         struct hive_call call = {.method = "POST",
                                  .path = "/submit_task",

@@ -208,3 +208,23 @@ def test_a_damaged_file_is_accepted_or_gets_a_line(file):
         statuses.add(result.returncode)
         assert not result.returncode or re.match(r"hive: hive.yaml:\d+: \S", result.stderr), changed
     assert statuses == {0, 2}
+
+
+def test_down_stops_together_what_nothing_depends_on(start_cluster, tmp_path):
+    """`a` and `b` each end only after the other one has got its signal."""
+    cluster = start_cluster(queens=1)
+    cluster.await_drones(start_drone(cluster))
+
+    def service(name, ending):
+        script = f"cd {tmp_path}; trap 'touch {name}.signal; {ending}; touch {name}.end; exit' TERM; touch {name}; sleep 600 & wait"
+        return {"command": ["sh", "-c", script], "stop_grace_period": "10m"}
+
+    services = {name: service(name, f"until test -e {other}.signal; do sleep 0.1; done") for name, other in ("ab", "ba")}
+    services["db"] = service("db", "ls *.end > seen")
+    services["a"]["depends_on"] = ["migrate"]
+    jobs = {"migrate": {"command": "true", "depends_on": ["db"]}}
+    (tmp_path / "hive.yaml").write_text(json.dumps({"name": "shop", "services": services, "jobs": jobs}))
+    output(cluster, "apply", tmp_path / "hive.yaml")
+    await_(lambda: all((tmp_path / name).exists() for name in services), "all handle their signal")
+    assert output(cluster, "down", tmp_path / "hive.yaml") == "b: stopped\na: stopped\ndb: stopped\n"
+    assert "a.end" in (tmp_path / "seen").read_text()

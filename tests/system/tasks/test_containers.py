@@ -254,13 +254,14 @@ def test_a_drone_restarts_a_container_while_the_queens_are_down(cluster, tmp_pat
 
 def test_a_container_takes_commands_a_port_in_a_variable_and_a_stop_signal(cluster):
     script = "trap 'echo got USR1; exit' USR1; echo ready; while :; do sleep 0.1; done"
-    options = ["--image=box", "--cwd=/bin", "--env=PORT=$PORT_http", "--stop-signal=usr1"]
+    options = ["--image=box", "--cwd=/bin", "--env=PORT=$PORT_http", "--stop-signal=usr1", "--env=TEXT=$PORT_http",
+               "--env-without-ports=TEXT"]
     task = verb(cluster, "run", *options, "sh", "-c", script).stdout.decode().strip()
     port = cluster.await_task(task, "running")["ports"]["http"]
     await_(lambda: verb(cluster, "logs", task).stdout, "it is ready")
-    result = hive("exec", f"--connect={cluster.queens[0].address}", task, "sh", "-c", "pwd; echo $PORT; cat; exit 3",
+    result = hive("exec", f"--connect={cluster.queens[0].address}", task, "sh", "-c", "pwd; echo $PORT $TEXT; cat; exit 3",
                   environment=cluster.environment, stdin=b"input")
-    assert (result.returncode, result.stdout.decode()) == (3, f"/bin\n{port}\ninput"), result
+    assert (result.returncode, result.stdout.decode()) == (3, f"/bin\n{port} $PORT_http\ninput"), result
     assert verb(cluster, "exec", "--tty", task, "sh", "-c", "test -t 0 && exit 4").returncode == 4
     keys = hive("exec", f"--connect={cluster.queens[0].address}", task, "head", "-c3", environment=cluster.environment,
                 stdin=b"\x10\x11\x10")

@@ -6,6 +6,7 @@ import subprocess
 import pytest
 from cluster import TOKEN, hive
 from needs import path_of
+from programs import start_drone, verb
 
 SHELL = {"S": "shell"}
 FORMS = [
@@ -50,6 +51,29 @@ def test_a_reference_gets_a_warning_or_is_expanded(read):
     assert read("V='$U'\nPORT=$PORT_http # comment\nPRICE=$5")[1] == ""
     assert read(line, key="env_file_expand: true")[0]["V"] == "pg://me@db"
     assert read(line, key="env_file_expand: false") == ({**variables, "HIVE_APPLICATION": "a"}, "")
+
+
+def test_quotes_and_escapes_protect_a_port(start_cluster, tmp_path):
+    cluster = start_cluster(queens=1)
+    cluster.await_drones(start_drone(cluster))
+    lines = ["A='x$PORT_http'", 'B="x\\$PORT_http"', "C=$PORT_http", "D='x$PORT_7y'", "E=$$PORT_http${A}", "F=$C:$D", "G='$HIVE_DATA'"]
+    (tmp_path / "a.env").write_text("\n".join(lines))
+    result = verb(cluster, "run", "-w", "--job", "--data", "-na", "--env-file", tmp_path / "a.env", "--env-file-expand",
+                  "--env", "H=$PORT_http$PORT_8", "--env-without-ports", "H", "env")
+    found = dict(line.partition("=")[::2] for line in result.stdout.decode().splitlines())
+    port = found["PORT_http"]
+    assert [found[name] for name in "ABCDEFGH"] == ["x$PORT_http", "x$PORT_http", port, "x$PORT_7y", "$PORT_httpx$PORT_http",
+                                                   f"{port}:x$PORT_7y", found["HIVE_DATA"], "$PORT_http$PORT_8"]
+    assert not result.stderr and not {"PORT_7y", "PORT_8"} & found.keys()
+
+
+def test_a_port_in_single_quotes_gets_a_warning_and_counts_once_they_are_gone(start_cluster, tmp_path):
+    cluster = start_cluster(queens=1)
+    (tmp_path / "a.yaml").write_text("name: a\nservices: {a: {command: a, env_file: a.env}}")
+    (tmp_path / "a.env").write_text("PORT='$PORT_http'")
+    assert b"a.env:1: PORT has $PORT_ in single quotes" in verb(cluster, "apply", tmp_path / "a.yaml").stderr
+    (tmp_path / "a.env").write_text("PORT=$PORT_http")
+    assert b'+ ports: ["http"]' in verb(cluster, "apply", tmp_path / "a.yaml").stdout
 
 
 def test_a_comment_with_a_semicolon_gets_a_warning(read):
