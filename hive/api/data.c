@@ -90,6 +90,14 @@ static const struct fsm_data *first_after(const struct fsm *fsm, const char *wor
     return data;
 }
 
+static bool is_inherited(const struct fsm *fsm, const struct fsm_data *data, const char *application)
+{
+    struct fsm_data_owner heir = data->owner;
+    snprintf(heir.application, sizeof heir.application, "%s", application);
+    const struct fsm_inheritance inheritance = fsm_data_inheritance(fsm, &heir);
+    return inheritance.data == data && !inheritance.is_ambiguous;
+}
+
 static void on_list(const struct queen_answer *answer, void *context)
 {
     struct hive_request *request = context;
@@ -98,11 +106,14 @@ static void on_list(const struct queen_answer *answer, void *context)
     int64_t left;
     if (answer_unless_done(request, answer) || !answer_limit(request, &left))
         return;
-    const char *after = hive_request_query(request, "after");
+    const char *after = hive_request_query(request, "after"), *heir = hive_request_query(request, "heir");
     const struct fsm_data *data = first_after(answer->fsm, after ? after : "");
     cJSON *page = cJSON_CreateObject(), *entries = cJSON_AddArrayToObject(page, "directories");
     for (; data && left-- > 0; data = fsm_data_after(answer->fsm, &data->owner)) {
-        cJSON_AddItemToArray(entries, describe(node, answer->fsm, data));
+        cJSON *entry = describe(node, answer->fsm, data);
+        if (heir)
+            cJSON_AddBoolToObject(entry, "inherited", is_inherited(answer->fsm, data, heir));
+        cJSON_AddItemToArray(entries, entry);
         fsm_data_label(answer->fsm, &data->owner, last);
     }
     const struct scheduler *scheduler = controller_scheduler(node->controller);

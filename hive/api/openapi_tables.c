@@ -118,7 +118,7 @@ const struct api_document api_documents[] = {
     {"TaskEvent", .task_fields = hive_task_event_fields},
     {"TaskChanged", .fields = "result text, id? text, revision? int"},
     {"Upload", .fields = "missing [int], free_bytes int|null, has_old_drones flag"},
-    {"Released", .fields = "result text, released int"},
+    {"Released", .fields = "result text, released int, awaited_drone? text"},
     {"NewProgram",
      .fields =
          "exec? task_exec, container? task_container, schedule? text, timezone? text, restart? Restart"},
@@ -132,7 +132,7 @@ const struct api_document api_documents[] = {
     {"Data", .fields = "name text, application text|null, directory text, drone text, drone_name text, "
                        "drone_hostname text, task text|null, deleting flag, generation int, condition text, "
                        "bytes int|null, busy flag, "
-                       "on_hold flag, stranded? flag, created_index int"},
+                       "on_hold flag, stranded? flag, created_index int, inherited? flag"},
     {"OtherCopy", .fields = "name text, application text|null, directory text, drone text, drone_name text, "
                             "drone_hostname text, generation int, condition text, bytes int|null"},
     {"DataPage", .fields = "directories [Data], copies? [OtherCopy], next text|null"},
@@ -401,6 +401,8 @@ const struct api_meaning api_meanings[] = {
     {"now_ms", "The sender's own time: compare other times of the document with this"},
     {"now_us", "The sender's clock: compare other times of the document with this"},
     {"number", "Counts the events of one queen"},
+    {"awaited_drone", "A drone of the backup that is not back, so no new data is created yet"},
+    {"inherited", "The application `heir` would take this data over"},
     {"on_hold", "Nothing starts on this data for now"},
     {"offset", "Of the data in the snapshot"},
     {"oldest", "The index of the oldest change that is known"},
@@ -563,6 +565,7 @@ const struct api_parameter api_parameters[] = {
     {"full_names", "query", "int", "1: write APPLICATION/NAME, also if the name is unique"},
     {"to", "query", "text",
      "The address of the drone that the data moves to. The answer is 404 if it is lost"},
+    {"heir", "query", "text", "An application, or empty for none: adds `inherited`"},
     {"abandon", "query", "int", "1: forget the data without its drone, and replace its instance"},
     {"generation", "query", "int", "In an order to a drone: the generation that the data must have"},
     {"sealed", "query", "int", "1: the body is encrypted with the key that signs the request"},
@@ -704,7 +707,7 @@ const struct api_operation api_operations[] = {
      .answer = "TraefikServices", .problems = READ_PROBLEMS},
     {OPERATION(list_prometheus_targets), .parameters = "name port full_names " READ,
      .answer = "[PrometheusTargets]", .problems = READ_PROBLEMS},
-    {OPERATION(list_data), .parameters = PAGE, .answer = "DataPage", .problems = READ_PROBLEMS},
+    {OPERATION(list_data), .parameters = "heir " PAGE, .answer = "DataPage", .problems = READ_PROBLEMS},
     {OPERATION(confirm_data), .answer = "Done", .problems = "404 " WRITE_PROBLEMS},
     {OPERATION(delete_data), .parameters = "abandon cluster term generation " WRITE, .answer = "Done",
      .problems = "404 409 " WRITE_PROBLEMS},

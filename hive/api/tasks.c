@@ -445,7 +445,14 @@ static void on_released(const struct queen_answer *answer, void *context)
         return;
     }
     struct hive_buffer json = {0};
-    hive_buffer_format(&json, "{\"result\":\"OK\",\"released\":%" PRIu32 "}", answer->result->released);
+    hive_buffer_format(&json, "{\"result\":\"OK\",\"released\":%" PRIu32, answer->result->released);
+    const struct node *node = hive_request_context(request);
+    const char *drone = fsm_data_awaited_drone(queen_state(node->queen));
+    if (drone) {
+        hive_buffer_append_text(&json, ",\"awaited_drone\":");
+        hive_json_append_string(&json, drone, strlen(drone));
+    }
+    hive_buffer_append_text(&json, "}");
     hive_request_reply_json(request, 200, &json);
 }
 

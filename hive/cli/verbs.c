@@ -54,7 +54,7 @@ const struct hive_command cli_verbs[] = {
          "'abandon' is for a drone that will not return: the cluster forgets the directory, and "
          "its instance starts again with an empty one. Its files stay.\n\n"
          "'discard NAME DRONE [DIRECTORY]' deletes a copy that is not the current one. In a restored "
-         "cluster, services with new data wait until you 'confirm' that all drones with data are back.",
+         "cluster, new data waits for the drones of the backup; 'confirm' ends that wait.",
      .arguments_max = 4,
      .examples = "hive data move redis.1 d2\n    Move an instance with its data\n"
                  "hive data save redis.1 redis.tar\n    Back it up\n"

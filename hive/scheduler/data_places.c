@@ -137,30 +137,27 @@ static void find_others(const struct fsm *fsm, const struct fsm_data_owner *owne
     }
 }
 
-/* Data that was restored under its name alone, before there was a service to show whose it is. */
-static const struct fsm_data *find_unused(const struct fsm *fsm, const char *name)
+/* Adopting a copy makes it current, so it must be that already. */
+static const struct live_drone *find_giver(const struct scheduler *scheduler, const struct fsm_data *orphan)
 {
-    const struct fsm_data_owner owner = fsm_data_owner_parse(fsm_bytes_of(name));
-    const struct fsm_data *data = fsm_data_find(fsm, &owner);
-    return data && !data->task && !data->is_deleting ? data : NULL;
+    const struct data_place place = data_place_find(scheduler, &orphan->owner);
+    return place.is_open && place.drone->copies.is_supported ? place.drone : NULL;
 }
 
-static void judge_new(const struct fsm *fsm, const struct fsm_data_owner *owner, struct data_place *place)
+static void judge_new(const struct scheduler *scheduler, const struct fsm_data_owner *owner,
+                      struct data_place *place)
 {
-    struct fsm_data_owner unknown = {.application = FSM_UNKNOWN_APPLICATION};
-    memcpy(unknown.name, owner->name, sizeof unknown.name);
-    place->orphan = find_unused(fsm, owner->name);
-    if (place->orphan)
-        return;
-    if (fsm_data_was_given_up(fsm, owner)) {
-        place->is_open = !place->is_undecided;
-        return;
-    }
+    const struct fsm *fsm = scheduler->fsm;
+    const struct fsm_inheritance inheritance = fsm_data_inheritance(fsm, owner);
     if (place->other && !place->other->generation && !place->other->flaw &&
         fsm_data_knows_name(fsm, owner->name))
         place->other = NULL; /* it is left from a transfer for another application */
-    place->orphan = fsm_data_find(fsm, &unknown);
-    place->is_open = !place->is_undecided && !place->other && !place->orphan && fsm_data_is_complete(fsm);
+    bool has_no_own = fsm_data_was_given_up(fsm, owner) || (!place->other && fsm_data_is_complete(fsm));
+    bool is_free = has_no_own && !place->is_undecided;
+    place->orphan = inheritance.data;
+    place->is_open = is_free && !place->orphan;
+    if (is_free && place->orphan && !inheritance.is_ambiguous)
+        place->orphan_drone = find_giver(scheduler, place->orphan);
 }
 
 static void judge_existing(struct data_place *place)
@@ -190,12 +187,14 @@ struct data_place data_place_find(const struct scheduler *scheduler, const struc
         /* A drone that cannot send its list must not keep services from the data that they have elsewhere. */
         place.is_undecided |= !drone->is_suspect && drone->copies.is_supported && !drone->copies.is_known &&
                               !(place.data && drone->copies.has_failed);
+        /* One that has just returned to a restored cluster may have any data. */
+        place.is_undecided |= !drone->is_suspect && !drone->was_seen && !place.data;
         find_others(scheduler->fsm, owner, drone, &place);
     }
     if (place.data)
         judge_existing(&place);
     else
-        judge_new(scheduler->fsm, owner, &place);
+        judge_new(scheduler, owner, &place);
     return place;
 }
 
@@ -260,8 +259,9 @@ static const char *home_of(const struct fsm *fsm, const struct fsm_data *data)
 static void append_obstacle(const struct fsm *fsm, const struct data_place *place, struct hive_buffer *text)
 {
     if (place->orphan)
-        hive_buffer_format(text, "%s has data of this name, whose application is not known",
-                           home_of(fsm, place->orphan));
+        hive_buffer_format(text, "%s has the data %s/%s, which %s", home_of(fsm, place->orphan),
+                           place->orphan->owner.application, place->orphan->owner.name,
+                           place->orphan_drone ? "it takes over once that is idle" : "may be meant for it");
     else if (!place->data && !place->other)
         hive_buffer_append_text(text,
                                 "the cluster was restored from a backup that has no record of its data");
@@ -301,10 +301,10 @@ void data_place_explain(const struct fsm *fsm, const struct fsm_data_owner *owne
     } else if (place->drone && place->condition > DATA_EMPTIED) {
         candidate = place->drone->label;
     }
-    bool is_unused = place->orphan && !*place->orphan->owner.application;
+    bool is_unused = place->orphan && !place->orphan->task;
     if (place->is_open)
         hive_buffer_format(&line, "; 'hive data move %s DRONE' moves it", label);
-    else if (is_unused)
+    else if (place->orphan)
         hive_buffer_format(&line, "; 'hive data adopt %s %s %s' starts on that copy", label, candidate,
                            place->orphan->directory);
     else if (candidate)

@@ -43,8 +43,10 @@ struct data_place {
     const struct live_drone *other_drone;
     /* The highest generation among all of them. */
     uint64_t generation;
-    /* Data of the same name whose application is unknown, if that prevents a start. */
+    /* Without `data`: that of another owner, which this one takes over or waits for; or NULL. */
     const struct fsm_data *orphan;
+    /* Its drone, if it can be taken over as soon as it is idle; else NULL. */
+    const struct live_drone *orphan_drone;
     /* A drone has not sent its list yet, and the decision needs it. */
     bool is_undecided;
     /* A task may start: on `drone`, or without `data`, anywhere. */

@@ -367,14 +367,13 @@ static enum scheduler_step begin(struct scheduler *scheduler, struct scheduler_i
 }
 
 /* True if the task must wait for its data, but only for a moment or for a user's transfer. */
-static bool awaits_data(const struct scheduler *scheduler, const struct fsm_task *task, int64_t now_ms)
+static bool awaits_data(const struct scheduler *scheduler, const struct data_place *place, int64_t now_ms)
 {
-    const struct fsm_data_owner owner = fsm_data_owner_of(task);
-    const struct fsm_data *data = fsm_data_of(scheduler->fsm, task);
+    const struct fsm_data *data = place->orphan_drone ? place->orphan : place->data;
     if (data &&
         (fsm_data_is_busy(scheduler->fsm, data) || fsm_data_is_held(data, now_ms + scheduler->offset_ms)))
         return true;
-    return data_place_find(scheduler, &owner).is_undecided;
+    return place->is_undecided;
 }
 
 /* Finds a drone for a pending task, which otherwise waits until one has room. */
@@ -385,9 +384,15 @@ static enum scheduler_step assign(struct scheduler *scheduler, struct scheduler_
         move_to(scheduler, item, now_ms + FIRST_PAUSE_MS);
         return SCHEDULER_NOTHING;
     }
-    if (task->slot && awaits_data(scheduler, task, now_ms)) {
-        move_to(scheduler, item, now_ms + SCHEDULER_LOOK_MS);
-        return SCHEDULER_NOTHING;
+    if (task->slot) {
+        const struct fsm_data_owner owner = fsm_data_owner_of(task);
+        const struct data_place place = data_place_find(scheduler, &owner);
+        if (awaits_data(scheduler, &place, now_ms)) {
+            move_to(scheduler, item, now_ms + SCHEDULER_LOOK_MS);
+            return SCHEDULER_NOTHING;
+        }
+        if (place.orphan_drone)
+            return begin(scheduler, item, SCHEDULER_INHERIT);
     }
     struct scheduler_item *service = item->service ? scheduler_find(scheduler, item->service) : NULL;
     scheduler_reserve(scheduler, item, NULL);

@@ -12,6 +12,7 @@
 enum scheduler_step {
     SCHEDULER_NOTHING,
     SCHEDULER_ASSIGN,  /* propose to assign it to `drone` */
+    SCHEDULER_INHERIT, /* propose that it takes over data: see struct data_place */
     SCHEDULER_PLAN,    /* it is a service: see services_plan */
     SCHEDULER_TICK,    /* check whether the schedule is due (schedules.h) */
     SCHEDULER_MOVE,    /* propose to take it from its draining drone */

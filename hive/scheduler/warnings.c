@@ -2,6 +2,33 @@
 #include "scheduler/control.h"
 #include "scheduler/data_places.h"
 
+struct search {
+    const struct fsm *fsm;
+    bool needs_new_data;
+};
+
+static bool check_data(const struct fsm_task *task, void *context)
+{
+    struct search *search = context;
+    search->needs_new_data = task->state == FSM_TASK_PENDING && task->slot && !fsm_data_of(search->fsm, task);
+    return !search->needs_new_data;
+}
+
+/* A restored cluster that has only keys needs no confirmation. */
+static void warn_of_restore(const struct fsm *fsm, bool has_pending, struct queen_status *status)
+{
+    struct search search = {.fsm = fsm};
+    const char *drone = fsm_data_awaited_drone(fsm);
+    if (!drone && has_pending && !fsm_data_is_complete(fsm))
+        fsm_task_each_unfinished(fsm, check_data, &search);
+    if (drone)
+        status_warn(status, "tasks-data-unconfirmed",
+                    "new data waits for 'hive data confirm', or for %s to return", drone);
+    else if (search.needs_new_data)
+        status_warn(status, "tasks-data-unconfirmed",
+                    "since the restore, new data waits for 'hive data confirm'");
+}
+
 static void warn_of_crowding(const struct scheduler *scheduler, struct queen_status *status)
 {
     const struct scheduler_item *item = LIST_FIRST(&scheduler->crowded);
@@ -25,6 +52,7 @@ const struct shortfalls *controller_add_warnings(struct controller *controller, 
         if (*text)
             status_warn(status, shortfall_terms[kind].warning, "%s", text);
     }
+    warn_of_restore(queen_state(controller->config.queen), all->waiting_ms > 0, status);
     warn_of_crowding(&controller->scheduler, status);
     if (controller->is_leading && data_place_describe_loss(&controller->scheduler, text, sizeof text))
         status_warn(status, "tasks-data-missing", "%s", text);

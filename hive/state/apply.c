@@ -7,7 +7,7 @@
 
 #include "hive/bytes.h"
 #include "hive/memory.h"
-#include "state/tables.h"
+#include "state/task_rows.h"
 
 static fsm_apply_function *const apply_functions[] = {
     [FSM_KV_PUT] = kv_put,
@@ -181,6 +181,8 @@ void fsm_set_format(struct fsm *fsm, unsigned format)
         names_upgrade(fsm);
         data_upgrade(fsm);
         tasks_upgrade_schedules(fsm);
+        if (format >= 6) /* 1.2.0 left them as they were */
+            revisions_upgrade(fsm);
     }
     if (fsm->format < 6 && format >= 6)
         tasks_dismiss_failures(fsm);
@@ -301,8 +303,8 @@ void fsm_begin_at(struct fsm *fsm, uint64_t index, unsigned format)
         return;
     if (format >= 1) { /* else some members may not know held tasks */
         tasks_hold(fsm);
-        drones_clear(fsm);
         data_on_restored(fsm);
+        drones_clear(fsm);
         kv_delete(fsm, index,
                   &(struct fsm_command){.type = FSM_KV_DELETE, .key = fsm_bytes_of(FSM_JOIN_TOKENS_KEY)},
                   &(struct fsm_result){0});

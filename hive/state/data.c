@@ -146,6 +146,7 @@ void data_on_restored(struct fsm *fsm)
 {
     while (remove_given_up(fsm))
         continue;
+    data_await_drones(fsm);
 }
 
 bool data_has_room(const struct fsm *fsm, const struct fsm_data_owner *owner)
@@ -202,10 +203,23 @@ bool fsm_is_restored(const struct fsm *fsm)
     return fsm->log_hash.index >= RESTORED_INDEX;
 }
 
-bool fsm_data_is_complete(const struct fsm *fsm)
+const struct fsm_data *data_row_of(const struct fsm *fsm, const struct fsm_data_owner *owner)
 {
-    const struct fsm_data_owner unrecorded = fsm_data_owner_parse(fsm_bytes_of(FSM_UNRECORDED_DATA));
-    return !fsm_is_restored(fsm) || fsm_data_was_given_up(fsm, &unrecorded);
+    const struct data_row *row = row_find(fsm, owner);
+    return row ? &row->data : NULL;
+}
+
+const struct fsm_data *data_row_from(const struct fsm *fsm, const struct fsm_data_owner *owner)
+{
+    const struct data_row *row = row_from(fsm, owner);
+    return row ? &row->data : NULL;
+}
+
+const struct fsm_data *data_row_next(const struct fsm_data *data)
+{
+    struct data_row *row = (void *)((uintptr_t)data - offsetof(struct data_row, data));
+    row = RB_NEXT(data_tree, , row);
+    return row ? &row->data : NULL;
 }
 
 bool fsm_data_knows_name(const struct fsm *fsm, const char *name)

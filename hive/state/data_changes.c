@@ -144,7 +144,9 @@ static bool is_in_use(const struct fsm *fsm, const struct fsm_data *data)
 static void give_up(struct fsm *fsm, const struct fsm_data_owner *owner)
 {
     if (fsm->format >= 5)
-        data_put(fsm, &(struct fsm_data){.owner = *owner, .phase = FSM_DATA_IS_GIVEN_UP});
+        data_put(fsm, &(struct fsm_data){.owner = *owner,
+                                         .phase = FSM_DATA_IS_GIVEN_UP,
+                                         .created_index = fsm->format >= 6 ? fsm->applied_index : 0});
     else
         data_remove(fsm, owner);
 }
@@ -218,6 +220,8 @@ void data_abandon(struct fsm *fsm, uint64_t index, const struct fsm_command *com
     if (result->task)
         tasks_stop(fsm, index, &(struct fsm_command){.task = result->task, .time_ms = command->time_ms},
                    result);
+    if (is_all)
+        data_end_wait(fsm, NULL);
     give_up(fsm, &data.owner);
 }
 
@@ -274,6 +278,8 @@ void data_adopt(struct fsm *fsm, uint64_t index, const struct fsm_command *comma
         result->status = FSM_FULL;
     if (result->status != FSM_OK)
         return;
+    if (fsm->format >= 6 && other && !old && command->condition == FSM_IF_INDEX) /* it is inherited */
+        data.created_index = other->created_index;
     if (other) /* a directory has one owner */
         give_up(fsm, &other->owner);
     if (program)
@@ -314,7 +320,5 @@ void data_upgrade(struct fsm *fsm)
     }
     /* A cluster that an earlier version restored has been creating data since, so it needs no confirmation.
      * If an old backup is being restored now, data_on_restored removes this row again. */
-    const struct fsm_data_owner unrecorded = fsm_data_owner_parse(fsm_bytes_of(FSM_UNRECORDED_DATA));
-    if (!fsm_data_is_complete(fsm) && data_has_room(fsm, &unrecorded))
-        data_put(fsm, &(struct fsm_data){.owner = unrecorded, .phase = FSM_DATA_IS_GIVEN_UP});
+    data_release(fsm);
 }

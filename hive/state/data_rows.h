@@ -1,4 +1,4 @@
-/* The rows of the table of data. Private to data.c and data_changes.c. */
+/* The rows of the table of data. Private to this folder. */
 #ifndef STATE_DATA_ROWS_H
 #define STATE_DATA_ROWS_H
 
@@ -11,5 +11,19 @@ bool data_has_room(const struct fsm *fsm, const struct fsm_data_owner *owner);
 /* Adds or replaces the row of its owner. `data` must not point into the table. */
 void data_put(struct fsm *fsm, const struct fsm_data *data);
 void data_remove(struct fsm *fsm, const struct fsm_data_owner *owner);
+
+/* These also find rows that were given up: that of the owner, the first that is not less, and the next. */
+const struct fsm_data *data_row_of(const struct fsm *fsm, const struct fsm_data_owner *owner);
+const struct fsm_data *data_row_from(const struct fsm *fsm, const struct fsm_data_owner *owner);
+const struct fsm_data *data_row_next(const struct fsm_data *data);
+
+/* ---- data_doubts.c ---- */
+
+/* At a restore: all drones that are registered. */
+void data_await_drones(struct fsm *fsm);
+/* For the drones with the name or address of this command; NULL: for all. */
+void data_end_wait(struct fsm *fsm, const struct fsm_command *registration);
+/* From now on, only awaited drones delay new data. */
+void data_release(struct fsm *fsm);
 
 #endif

@@ -43,3 +43,27 @@ bool description_has_data(struct fsm_bytes spec)
 {
     return after_member(spec, "\"data\":true").size > 0;
 }
+
+static bool env_mentions_port(struct fsm_bytes spec)
+{
+    struct fsm_bytes env = after_member(spec, "\"env\":");
+    bool is_quoted = false;
+    for (size_t at = 0; at < env.size && (is_quoted || env.data[at] != '}'); at++) {
+        if (starts_with((struct fsm_bytes){env.data + at, env.size - at}, "$PORT_"))
+            return true;
+        is_quoted ^= env.data[at] == '"';
+        at += env.data[at] == '\\';
+    }
+    return false;
+}
+
+bool description_upgrade(struct fsm_bytes spec, struct hive_buffer *upgraded)
+{
+    static const char start[] = "{\"env_without_ports\":[\"*\"],";
+    if (!starts_with(spec, "{") || !env_mentions_port(spec) ||
+        spec.size + sizeof start > HIVE_TASK_TEXT_BYTES)
+        return false;
+    hive_buffer_append_text(upgraded, start);
+    hive_buffer_append(upgraded, spec.data + 1, spec.size - 1);
+    return true;
+}

@@ -4,7 +4,7 @@
 #include <assert.h>
 
 #include "hive/memory.h"
-#include "state/tables.h"
+#include "state/data_rows.h"
 
 /* In a dump, in place of enum fsm_drain. */
 #define LOST_MARK 255
@@ -213,6 +213,7 @@ void drones_register(struct fsm *fsm, uint64_t index, const struct fsm_command *
     if (has_moved)
         move_away(fsm, former, command->drone);
     forget_loss(fsm, command);
+    data_end_wait(fsm, command);
     if (!row) {
         result->created = true;
         row = row_add(drones, command->drone);

@@ -3,7 +3,7 @@
  * empty spec, since the row has that. A service that has only had one may have no bytes at all. */
 #include <assert.h>
 
-#include "state/tables.h"
+#include "state/task_rows.h"
 
 static bool get_revision(struct bytes_reader *reader, struct fsm_revision *revision)
 {
@@ -173,4 +173,36 @@ uint32_t revisions_choose(const struct fsm_task *service, uint32_t wanted)
             untried = older->number;
     }
     return good ? good : untried;
+}
+
+/* ---- from format 4 to 6 ---- */
+
+static void upgrade_service(struct fsm_task *service)
+{
+    struct fsm_revisions revisions;
+    struct hive_buffer specs[FSM_REVISIONS] = {0};
+    fsm_revisions_of(service, &revisions);
+    for (size_t i = 0; i < revisions.count; i++)
+        if (description_upgrade(revisions.items[i].spec, &specs[i]))
+            revisions.items[i].spec = (struct fsm_bytes){specs[i].data, specs[i].size};
+    store(service, &revisions, find(&revisions, service->revision));
+    for (size_t i = 0; i < revisions.count; i++)
+        hive_buffer_finish(&specs[i]);
+}
+
+void revisions_upgrade(struct fsm *fsm)
+{
+    struct task_row *row;
+    RB_FOREACH(row, task_tree, &fsm->tasks->rows) {
+        struct hive_buffer spec = {0};
+        uint64_t *bytes = row->end ? &fsm->tasks->programs.bytes : &fsm->tasks->unfinished_bytes;
+        uint64_t before = task_row_bytes(row);
+        task_row_save(fsm, row);
+        if (row->task.revisions.size)
+            upgrade_service(&row->task);
+        else if (description_upgrade(row->task.spec, &spec))
+            fsm_bytes_replace(&row->task.spec, (struct fsm_bytes){spec.data, spec.size});
+        *bytes += task_row_bytes(row) - before;
+        hive_buffer_finish(&spec);
+    }
 }

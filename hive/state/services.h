@@ -95,7 +95,7 @@ struct fsm_data {
     /* Each assignment or adoption issues a greater number, for `drone` alone. It becomes the generation once
      * that drone has it on disk, and only then does a program start. So all other copies have a lower one. */
     uint64_t generation, issued;
-    /* The log index at which it began empty; 0: it is older than format 5, or came from elsewhere. */
+    /* The log index at which it began empty; 0: it is older than format 5, or came from elsewhere. From format 6 on, a row that was given up has the index of that. */
     uint64_t created_index;
     /* No task is assigned to it before this time. */
     int64_t held_until_ms;
@@ -126,8 +126,20 @@ const struct fsm_data *fsm_data_at(const struct fsm *fsm, const char *store, con
 const struct fsm_data *fsm_data_next_deleting(const struct fsm *fsm, const struct fsm_data *data);
 /* True if a user has deleted or abandoned this owner's last data, so that copies of it do not matter. */
 bool fsm_data_was_given_up(const struct fsm *fsm, const struct fsm_data_owner *owner);
-/* False after a restore, until a user abandons FSM_UNRECORDED_DATA: data may have begun after the backup. */
+/* False after a restore, while data may have begun after the backup: see data_doubts.c. */
 bool fsm_data_is_complete(const struct fsm *fsm);
+/* The name of a drone of the backup, if only such drones keep it from being complete; or NULL. */
+const char *fsm_data_awaited_drone(const struct fsm *fsm);
+
+struct fsm_inheritance {
+    /* NULL: the heir has data of its own, or there is none for it. */
+    const struct fsm_data *data;
+    /* It might not be meant for this heir, so a user has to decide. */
+    bool is_ambiguous;
+};
+
+/* The data of the same name that an owner takes over instead of starting empty. */
+struct fsm_inheritance fsm_data_inheritance(const struct fsm *fsm, const struct fsm_data_owner *heir);
 /* True if this cluster began with a backup, or with --force-new-cluster. */
 bool fsm_is_restored(const struct fsm *fsm);
 /* True if any application has data of this name, or has given it up. */

@@ -123,5 +123,13 @@ bool names_is_taken(const struct fsm *fsm, struct fsm_bytes application, struct 
 /* Empty: none. */
 struct fsm_bytes description_application(struct fsm_bytes spec);
 bool description_has_data(struct fsm_bytes spec);
+/* Before format 5, drones replaced no ports in variables. True if the description needs another form to keep
+ * that meaning, which is then in `upgraded`. */
+bool description_upgrade(struct fsm_bytes spec, struct hive_buffer *upgraded);
+
+/* ---- revisions.c ---- */
+
+/* Applies description_upgrade to all tasks, and to the revisions of services. */
+void revisions_upgrade(struct fsm *fsm);
 
 #endif

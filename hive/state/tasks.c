@@ -5,6 +5,7 @@
  * The fields that came with a format change only in clusters of this format: otherwise, a queen that has
  * loaded a snapshot of an older format would differ from one that has applied the same commands. */
 #include "hive/memory.h"
+#include "state/data_rows.h"
 #include "state/task_rows.h"
 
 uint64_t task_row_bytes(const struct task_row *row)
@@ -752,6 +753,8 @@ void tasks_release(struct fsm *fsm, uint64_t index, const struct fsm_command *co
         result->status = FSM_NOT_FOUND;
         return;
     }
+    if (!one && fsm->format >= 6)
+        data_release(fsm);
     if (one && one->task.state != FSM_TASK_HELD) {
         result->status = FSM_CONFLICT;
         return;

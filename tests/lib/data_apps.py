@@ -27,6 +27,11 @@ def application(cluster, name, more=""):
     return str(path)
 
 
+def run_alone(cluster):
+    """The service `db` without an application."""
+    return do(cluster, "run", "--name=db", "--data", "--", "sh", "-c", 'echo alone >> "$0/starts"; exec sleep 600', "$HIVE_DATA")
+
+
 def listing(cluster):
     return json.loads(do(cluster, "data", "--json"))
 

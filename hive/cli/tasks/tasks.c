@@ -275,6 +275,12 @@ static enum hive_exit release(const struct cli *cli, const char *id, int64_t *re
                                 NULL, &exit_status);
     hive_json_int(json, "released", 0, INT64_MAX, &count, NULL);
     *released += count;
+    const char *drone;
+    if (hive_json_string(json, "awaited_drone", &drone, NULL) == 0)
+        cli_fail(HIVE_EXIT_OK,
+                 "services with new data wait until all drones of the backup are back, such as %s; "
+                 "if some will not return, run 'hive data confirm'",
+                 drone);
     cJSON_Delete(json);
     free(path);
     return exit_status;

@@ -23,6 +23,7 @@ UNSEEN = {("TaskDetails", "container"), ("Event", "node"), ("Event", "from"), ("
 UNSEEN |= {("Outcome", "restarts")}  # only after a time without a leader
 UNSEEN |= {("Allowed", "unreached"), ("Data", "stranded"), ("Outcome", "empty_data")}  # see test_shortfalls.py
 UNSEEN |= {("Registered", "pass_digest"), ("Registered", "second_pass_digest")}  # only with TLS
+UNSEEN |= {("Released", "awaited_drone")}  # only after a restore
 
 # Headers of HTTP itself, and those that only Hive's own programs need. The others are described.
 USUAL_HEADERS = {"allow", "cache-control", "connection", "content-disposition", "content-length", "content-type", "date",
@@ -354,7 +355,7 @@ def tasks(api, cluster, queen):
     api.call(drone, "POST", "/tasks/task-4711/stop", {"attempt": 1, "cluster": "", "term": 0}, status=409)
     keeper = {"argv": ["true"], "data": True, "env": {"HIVE_APPLICATION": "shop"}}
     database = api.call(queen, "POST", "/submit_task", {"name": "db", "replicas": 1, "exec": keeper})
-    await_(lambda: api.call(queen, "GET", "/data").json()["directories"], "it has a drone")
+    await_(lambda: api.call(queen, "GET", "/data?heir=shop").json()["directories"], "it has a drone")
     api.call(queen, "DELETE", "/data/db.1", status=409)
     copies_of_data(api, queen, drone)
     api.call(queen, "POST", f"/tasks/{database.json()['id']}/stop")

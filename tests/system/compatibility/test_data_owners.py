@@ -4,9 +4,9 @@ import shutil
 
 import pytest
 from cluster import HIVE, await_
-from data_apps import MIGRATION, WAIT, application, await_starts, await_waiting, do, listing, starts, store_of
+from data_apps import MIGRATION, WAIT, application, await_starts, await_waiting, do, listing, run_alone, starts, store_of
 from programs import start_drone, verb
-from releases import V1_1
+from releases import V1_1, each_release
 
 pytestmark = [pytest.mark.slow, pytest.mark.xdist_group("releases")]
 
@@ -83,6 +83,38 @@ def test_stopped_data_keeps_its_application_and_its_drone(start_cluster):
     await_starts(cluster, ["blog"], "blog/db.1")
 
 
+def test_an_application_gets_data_whose_last_user_had_none(start_cluster):
+    cluster, shop, folder = start_shop(start_cluster, queens=1)
+    do(cluster, "down", shop)
+    run_alone(cluster)
+    await_starts(cluster, ["shop", "alone"])
+    do(cluster, "stop", "--wait", "db")
+    for node in cluster.queens + cluster.drones:
+        upgrade(node)
+    assert "migrate: unchanged" in do(cluster, "apply", shop)
+    assert await_starts(cluster, ["shop", "alone", "shop"]) == folder
+
+
+@each_release(since=V1_1)
+@pytest.mark.parametrize("ending", ["return", "confirm"])
+def test_releasing_all_tasks_is_enough_once_the_drones_are_back(start_cluster, tmp_path, release, ending):
+    cluster = start_cluster(queens=1, program=release.program())
+    cluster.await_drones(start_drone(cluster, "--name", "first"), start_drone(cluster, "--name", "second"))
+    do(cluster, "snapshot", "save", str(tmp_path / "backup"))
+    cluster = start_cluster(queens=1, queen_options=["--restore", str(tmp_path / "backup")])
+    cluster.await_drones(start_drone(cluster, "--name", "first"))
+    assert "'hive data confirm'" in do(cluster, "tasks", "release", "--all")
+    assert "'hive data confirm', or for second" in do(cluster, "status")
+    do(cluster, "apply", application(cluster, "shop"))
+    await_waiting(cluster, "hive data confirm")
+    if ending == "return":
+        start_drone(cluster, "--name", "second")
+    else:
+        do(cluster, "data", "confirm")
+    await_starts(cluster, ["shop"])
+    assert "confirm" not in do(cluster, "status") + do(cluster, "tasks", "release", "--all")
+
+
 def test_only_a_restore_by_this_version_needs_a_confirmation(start_cluster, tmp_path):
     cluster = start_cluster(queens=1, program=V1_1.program())
     first, second = str(tmp_path / "first"), str(tmp_path / "second")
@@ -99,3 +131,4 @@ def test_only_a_restore_by_this_version_needs_a_confirmation(start_cluster, tmp_
     cluster.await_drones(start_drone(cluster))
     do(cluster, "apply", application(cluster, "shop"))
     await_waiting(cluster, "hive data confirm")
+    await_(lambda: "hive data confirm" in do(cluster, "status"), "the status names the step")

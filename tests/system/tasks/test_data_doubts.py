@@ -92,8 +92,7 @@ def test_single_jobs_share_their_data_and_may_remove_it(cluster):
     assert "--job" in do(cluster, "run", "--job", "--replicas=1", "true", status=2)
 
 
-@pytest.mark.parametrize(("action", "count"), [("adopt", 2), ("abandon", 1)])
-def test_an_application_does_not_overlook_data_that_was_restored_under_its_name_alone(cluster, tmp_path, action, count):
+def test_an_application_does_not_overlook_data_that_was_restored_under_its_name_alone(cluster, tmp_path):
     start_shop(cluster)
     do(cluster, "down", application(cluster, "shop"))
     do(cluster, "data", "save", "db.1", str(tmp_path / "db.tar"))
@@ -101,8 +100,7 @@ def test_an_application_does_not_overlook_data_that_was_restored_under_its_name_
     await_(lambda: not listing(cluster)["directories"], "it is deleted")
     do(cluster, "data", "restore", "db.1", str(tmp_path / "db.tar"), "old")
     do(cluster, "apply", application(cluster, "shop"))
-    do(cluster, *advice(await_waiting(cluster, "whose application is not known"), action))
-    await_starts(cluster, ["shop"] * count)
+    await_starts(cluster, ["shop"] * 2)
 
 
 def test_an_outdated_copy_is_reported_until_it_is_discarded(cluster, tmp_path):

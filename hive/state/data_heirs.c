@@ -1,0 +1,70 @@
+/* Data passes between an application and no application, but never between two applications. */
+#include "state/data_rows.h"
+#include "state/task_rows.h"
+
+static bool is_unknown(const struct fsm_data *data)
+{
+    return strcmp(data->owner.application, FSM_UNKNOWN_APPLICATION) == 0;
+}
+
+/* The first unfinished service or schedule that could have data of this name, or the one after `row`. */
+static struct task_row *next_claimant(const struct fsm *fsm, const char *name, struct task_row *row)
+{
+    char service[FSM_DATA_NAME_BYTES];
+    int bytes = (int)strlen(name);
+    while (bytes && name[--bytes] != '.')
+        continue;
+    snprintf(service, sizeof service, "%.*s", bytes, name);
+    return task_row_next_named(fsm->tasks, service, row);
+}
+
+static bool is_kept(const struct fsm *fsm, const struct fsm_data *data)
+{
+    for (struct task_row *row = NULL; (row = next_claimant(fsm, data->owner.name, row));)
+        if (!row->task.is_stopping && strcmp(row->task.application, data->owner.application) == 0)
+            return true;
+    return false;
+}
+
+/* True if another application waits for its first data of this name, too. */
+static bool has_rival(const struct fsm *fsm, const struct fsm_data_owner *heir)
+{
+    struct fsm_data_owner rival = *heir;
+    for (struct task_row *row = NULL; (row = next_claimant(fsm, heir->name, row));) {
+        snprintf(rival.application, sizeof rival.application, "%s", row->task.application);
+        if (strcmp(rival.application, heir->application) != 0 && description_has_data(row->task.spec) &&
+            !data_row_of(fsm, &rival))
+            return true;
+    }
+    return false;
+}
+
+/* An owner that has given up its own data wants to start empty, unless the other data was used since. Before
+ * format 6, that order was not recorded, and only data that no task has had counts as later. */
+static bool is_declined(const struct fsm_data *data, const struct fsm_data *given_up)
+{
+    if (!given_up)
+        return false;
+    return given_up->created_index ? data->issued < given_up->created_index : data->task != 0;
+}
+
+struct fsm_inheritance fsm_data_inheritance(const struct fsm *fsm, const struct fsm_data_owner *heir)
+{
+    struct fsm_inheritance found = {.is_ambiguous = fsm->format < 6};
+    const struct fsm_data *own = data_row_of(fsm, heir);
+    const struct fsm_data_owner least = fsm_data_owner_parse(fsm_bytes_of(heir->name));
+    if (own && own->phase != FSM_DATA_IS_GIVEN_UP)
+        return found;
+    for (const struct fsm_data *data = data_row_from(fsm, &least);
+         data && strcmp(data->owner.name, heir->name) == 0; data = data_row_next(data)) {
+        bool is_between_applications = *heir->application && *data->owner.application;
+        if (data->phase == FSM_DATA_IS_GIVEN_UP) {
+            found.is_ambiguous |= is_between_applications && !own; /* the data may have come from there */
+        } else if ((!is_between_applications || is_unknown(data)) && !data->is_deleting &&
+                   !is_declined(data, own) && !is_kept(fsm, data)) {
+            found.is_ambiguous |= found.data || is_between_applications || has_rival(fsm, heir);
+            found.data = data;
+        }
+    }
+    return found;
+}
