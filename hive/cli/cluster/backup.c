@@ -188,6 +188,7 @@ static int save_data(struct backup *backup, cJSON *entry)
     cJSON_AddNumberToObject(entry, "archive_bytes", (double)archive.bytes);
     cJSON_AddStringToObject(entry, "drone", archive.site.drone);
     cJSON_AddStringToObject(entry, "drone_name", archive.site.drone_name);
+    cJSON_AddStringToObject(entry, "drone_hostname", archive.site.drone_hostname);
     cJSON_AddStringToObject(entry, "labels", drone.labels);
     cJSON_AddBoolToObject(entry, "allows_exec", drone.allows_exec);
     cJSON_AddBoolToObject(entry, "allows_container", drone.allows_container);

@@ -13,7 +13,8 @@
 
 /* A drone that is healthy now, or the one that had the data of an entry. */
 struct holder {
-    char address[HIVE_ADDRESS_BYTES], name[HIVE_NAME_BYTES], labels[HIVE_LABELS_BYTES];
+    struct data_site site; /* without a directory */
+    char labels[HIVE_LABELS_BYTES];
     bool allows_exec, allows_container;
     /* Of a healthy one: how many former drones it replaces. */
     int replaced;
@@ -45,8 +46,9 @@ const struct hive_option cli_restore_options[] = {CLI_OPTIONS};
 static const struct hive_json_field entry_fields[] = {
     {"name", HIVE_JSON_TEXT, AT(name), .is_required = true},
     {"archive_bytes", HIVE_JSON_NUMBER, AT(archive_bytes), .is_required = true},
-    {"drone", HIVE_JSON_TEXT, AT(former.address)},
-    {"drone_name", HIVE_JSON_TEXT, AT(former.name)},
+    {"drone", HIVE_JSON_TEXT, AT(former.site.drone)},
+    {"drone_name", HIVE_JSON_TEXT, AT(former.site.drone_name)},
+    {"drone_hostname", HIVE_JSON_TEXT, AT(former.site.drone_hostname)},
     {"labels", HIVE_JSON_TEXT, AT(former.labels)},
     {"allows_exec", HIVE_JSON_FLAG, AT(former.allows_exec)},
     {"allows_container", HIVE_JSON_FLAG, AT(former.allows_container)},
@@ -114,9 +116,10 @@ static enum hive_exit add_drones(cJSON *page, void *context)
     struct restore *restore = context;
     const cJSON *row, *rows = hive_json_find(page, "drones");
     cJSON_ArrayForEach(row, rows) {
-        const char *address = "", *state = "";
+        const char *address = "", *state = "", *hostname = "";
         struct hive_health health = {0};
         hive_json_string(row, "address", &address, NULL);
+        hive_json_string(row, "hostname", &hostname, NULL);
         hive_json_string(row, "state", &state, NULL);
         if (strcmp(state, "healthy") == 0 && !cJSON_IsTrue(hive_json_find(row, "draining")))
             cli_get_health(address, restore->cli.timeout_ms, &health);
@@ -126,8 +129,9 @@ static enum hive_exit add_drones(cJSON *page, void *context)
             struct holder *drone = &restore->drones[restore->drone_count++];
             *drone = (struct holder){.allows_exec = health.allows_exec,
                                      .allows_container = health.allows_container};
-            snprintf(drone->address, sizeof drone->address, "%s", address);
-            memcpy(drone->name, health.id, sizeof drone->name);
+            snprintf(drone->site.drone, sizeof drone->site.drone, "%s", address);
+            snprintf(drone->site.drone_hostname, sizeof drone->site.drone_hostname, "%s", hostname);
+            memcpy(drone->site.drone_name, health.id, sizeof drone->site.drone_name);
             memcpy(drone->labels, health.labels, sizeof drone->labels);
         }
         hive_health_finish(&health);
@@ -141,7 +145,8 @@ static int likeness(const struct holder *drone, const struct holder *former)
     bool allows_as_much =
         drone->allows_exec >= former->allows_exec && drone->allows_container >= former->allows_container;
     bool has_labels = !*former->labels || strcmp(drone->labels, former->labels) == 0;
-    bool is_namesake = strcmp(drone->name, former->name) == 0 || strcmp(drone->address, former->address) == 0;
+    bool is_namesake = strcmp(data_site_label(&drone->site), data_site_label(&former->site)) == 0 ||
+                       strcmp(drone->site.drone, former->site.drone) == 0;
     return 4 * allows_as_much + 2 * has_labels + is_namesake;
 }
 
@@ -159,7 +164,7 @@ static void assign(struct restore *restore, int least_likeness)
             continue;
         best->replaced++;
         for (struct entry *other = entry; other < restore->entries + restore->count; other++)
-            if (strcmp(other->former.address, entry->former.address) == 0)
+            if (strcmp(other->former.site.drone, entry->former.site.drone) == 0)
                 other->target = best;
     }
 }
@@ -183,7 +188,7 @@ static enum hive_exit choose_drones(struct restore *restore)
 static bool is_healthy(const struct restore *restore, const char *address)
 {
     for (size_t i = 0; i < restore->drone_count; i++)
-        if (strcmp(restore->drones[i].address, address) == 0)
+        if (strcmp(restore->drones[i].site.drone, address) == 0)
             return true;
     return false;
 }
@@ -238,9 +243,8 @@ static int put_back(struct restore *restore, const struct entry *entry)
         status = cli_each_page(&restore->cli, "/data?limit=1000", refuse_newer, &record);
     if (!status && !is_there) {
         char *path = backup_folder_archive(restore->directory, entry->name);
-        struct data_archive archive = {.name = entry->name, .path = path, .is_silent = true};
-        memcpy(archive.site.drone, entry->target->address, sizeof archive.site.drone);
-        memcpy(archive.site.drone_name, entry->target->name, sizeof archive.site.drone_name);
+        struct data_archive archive = {
+            .name = entry->name, .path = path, .is_silent = true, .site = entry->target->site};
         status = data_archive_restore(&restore->cli, &archive);
         record.site = archive.site;
         free(path);
