@@ -229,8 +229,10 @@ void launch_fail(struct task_status *status, uint32_t exit_code, const char *wha
     status->state = FSM_TASK_FAILED;
     status->is_starting = false;
     status->exit_code = exit_code;
-    snprintf(status->detail, sizeof status->detail, "cannot %s %.300s: %s%s", what, name,
-             code ? strerror(code) : "there is no such user", hint);
+    char *detail = hive_format("cannot %s %.300s: %s%s", what, name,
+                               code ? strerror(code) : "there is no such user", hint);
+    snprintf(status->detail, sizeof status->detail, "%s", detail);
+    free(detail);
 }
 
 /* Only the drone's user can read the cache. The program's user gets the directory afterwards. */
