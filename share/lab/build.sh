@@ -43,14 +43,17 @@ replace() { # replace PATH [FILE]: without a file, the path does not exist
     printf '%s\n' "$1" "${2:+$adapter/$2}" | sed 's/["\\]/\\&/g; s/.*/"&"/' | paste -s -d :
 }
 
+tester_files() {
+    grep -lE '^type (Persister|rfsrv) struct|^[^/]*(\*testing\.T\b|tester\.(Tgid|TesterClnt|Config)\b)' "$package"/*.go |
+        sed '/_test\.go$/d; s|.*/||'
+}
+
 replacements() {
     for file in "$src"/labrpc/*.go "$src"/tester1/*.go; do
         [ ! -f "$file" ] || replace "$file"
     done
-    for file in "$package"/*.go; do
-        if grep -qE '^type (Persister|rfsrv) struct|^[^/]*(\*testing\.T\b|tester\.(Tgid|TesterClnt|Config)\b)' "$file"; then
-            replace "$file"
-        fi
+    tester_files | while read -r file; do
+        replace "$package/$file"
     done
     replace "$src/hive-adapter/main.go" main.lab
     replace "$src/labrpc/hive.go" labrpc.go
@@ -68,12 +71,12 @@ build() {
     GOFLAGS=-buildvcs=false go build -overlay "$adapter/overlay.json" -o "$program" ./hive-adapter
 }
 
-if [ ! -f "$module" ]; then
-    build true
-    exit
-fi
 # Go wants all modules that go.mod requires, but usually only the lab's tester uses them.
-build replace "$module" go.mod 2>"$adapter/errors" || build true 2>/dev/null || {
-    cat "$adapter/errors" >&2
-    exit 1
-}
+if [ -f "$module" ]; then
+    build replace "$module" go.mod 2>"$adapter/errors" || build true 2>/dev/null && exit
+else
+    build true 2>"$adapter/errors" && exit
+fi
+cat "$adapter/errors" >&2
+echo "launcher: these files belong to the lab's tester, and were left out: $(tester_files | paste -s -d ' ' -)" >&2
+exit 1

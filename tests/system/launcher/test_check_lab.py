@@ -87,6 +87,7 @@ def test_errors_of_the_compiler_are_shown(state, lab):
     package = write_lab(lab, 2025, "return 42, rf.me == 0", "return term, rf.me == 0")
     result = check(state, package, ".")
     assert result.returncode == 2 and "raft.go:" in result.stderr and "undefined: term" in result.stderr, result
+    assert "left out: server.go\n" in result.stderr
     assert "undefined: term" in state.refused("--replica", str(package))
 
 
