@@ -38,9 +38,9 @@ class Stream:
 
 
 class Session:
-    """With `window`, that is all that a stream may receive until the test opens it."""
+    """With `window`, that is all that a stream may receive until the test opens it. `certificate`: two files, with its key."""
 
-    def __init__(self, address, authority=None, timeout=None, window=None):
+    def __init__(self, address, authority=None, timeout=None, window=None, certificate=None):
         host, port = address.rsplit(":", 1)
         self.address, self.window, self.last_id = address, window, None
         self.sock = socket.create_connection((host.strip("[]"), int(port)), timeout=timeout or PATIENCE_S)
@@ -49,6 +49,8 @@ class Session:
         if authority:
             context = ssl.create_default_context(cafile=authority)
             context.set_alpn_protocols(["h2"])
+            if certificate:
+                context.load_cert_chain(*certificate)
             self.sock = context.wrap_socket(self.sock, server_hostname=host)
             assert self.sock.selected_alpn_protocol() == "h2"
         self.frames = h2.connection.H2Connection(h2.config.H2Configuration(header_encoding="latin-1"))

@@ -26,6 +26,11 @@
 #define STREAM_WINDOW_BYTES  HIVE_BODY_BYTES
 #define SESSION_WINDOW_BYTES (16 * HIVE_BODY_BYTES)
 
+/* Since 1.57. Distributions have added it to earlier versions, so their numbers do not tell. */
+/* NOLINTNEXTLINE(readability-redundant-declaration) */
+__attribute__((weak)) void nghttp2_option_set_stream_reset_rate_limit(nghttp2_option *option, uint64_t burst,
+                                                                      uint64_t rate);
+
 void session_queue(struct session *session)
 {
     if (session->is_queued)
@@ -282,6 +287,10 @@ struct http2 *http2_start(struct hive_server *server)
     http2->events.data = http2;
     http2_streams_set_callbacks(http2->callbacks);
     nghttp2_option_set_no_closed_streams(http2->options, 1); /* it would keep thousands, for priorities */
+    /* A client may cancel thousands of watchers. At its limit, the library would prepare a GOAWAY, but pass
+     * on later requests until that is sent. */
+    if (nghttp2_option_set_stream_reset_rate_limit)
+        nghttp2_option_set_stream_reset_rate_limit(http2->options, UINT64_MAX, 0);
     return http2;
 }
 

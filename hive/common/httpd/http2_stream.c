@@ -153,7 +153,8 @@ static int on_begin_headers(nghttp2_session *frames, const nghttp2_frame *frame,
     if (frame->headers.cat != NGHTTP2_HCAT_REQUEST)
         return 0;
     connection_enter(session->connection, CONNECTION_SHARED);
-    if (connections_admit_shared(&server->connections, server_now_ms(server)))
+    /* The library ignores streams after the last one of GOAWAY only once it has sent that. */
+    if (!session->is_ending && connections_admit_shared(&server->connections, server_now_ms(server)))
         return nghttp2_session_set_stream_user_data(frames, frame->hd.stream_id,
                                                     create(session, frame->hd.stream_id));
     count_socket_if_unused(session);

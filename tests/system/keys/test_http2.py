@@ -14,7 +14,7 @@ from cluster import PATIENCE_S, TOKEN, Cluster, await_
 from http2 import CONTINUATION, END_HEADERS, END_STREAM, HEADERS, PING, PREFACE, PRIORITY, RESET, SETTINGS, Session, frame, head
 from needs import need
 
-REFUSED_STREAM = 7
+INTERNAL_ERROR, REFUSED_STREAM, CANCEL = 2, 7, 8
 
 
 @pytest.fixture
@@ -105,6 +105,28 @@ def test_a_stream_that_is_not_read_holds_up_no_other(shared, leader, open_sessio
     assert session.answer(stuck).body == b"x" * 1_000_000 and session.streams[half].status is None
 
 
+def test_a_client_may_cancel_many_streams(leader, open_session):
+    """After 1,000, libnghttp2 would send a GOAWAY that omits the write, although it passes the write on."""
+    session = open_session(leader)
+    for _ in range(1100):
+        session.frames.reset_stream(session.begin("PUT", "/kv/cancelled", end=False), CANCEL)
+    assert session.answer(session.begin("PUT", "/kv/kept")).status == 201 and session.last_id is None
+
+
+def test_no_write_is_taken_after_an_answer_that_ends_the_connection(start_cluster, open_session, tmp_path):
+    authority = Authority(tmp_path)
+    cluster = start_cluster(queens=1, queen_options=authority.options(), authority=authority.path)
+    _, certificate, _, key, _, _ = authority.options("drone", unit="drone")
+    session = open_session(cluster.await_leader(), authority=authority.path, certificate=(certificate, key))
+    refused = session.begin("POST", "/register", end=False)
+    session.frames.send_data(refused, b'{"address": "127.0.0.2:9"}', end_stream=True)
+    session.begin("PUT", "/kv/late")
+    session.until(lambda: session.last_id is not None)
+    assert session.last_id == refused and session.answer(refused).status == 403
+    cluster.put("later", b"")
+    assert cluster.request("GET", "/kv/late").status == 404
+
+
 def test_streams_leave_room_for_the_cluster(start_cluster, open_session):
     cluster = start_cluster(descriptors=512)
     leader = cluster.await_leader()
@@ -146,7 +168,7 @@ def requests(stream, path):
 
 LARGE_FIELD = b"\x40\x01x\x7f\xa1\x1e" + b"v" * 4000  # is added to the table; \xbe repeats it
 FLOODS = {
-    "resets": lambda stream: requests(stream, "/kv/a") + frame(RESET, 0, stream, struct.pack(">I", 8)),
+    "resets": lambda stream: requests(stream, "/kv/a") + frame(RESET, 0, stream, struct.pack(">I", CANCEL)),
     "pings": lambda stream: frame(PING, payload=b"12345678"),
     "settings": lambda stream: frame(SETTINGS, payload=struct.pack(">HI", 4, stream % 1000)),
     "priorities": lambda stream: frame(PRIORITY, 0, stream, struct.pack(">IB", stream + 2, 1)),
