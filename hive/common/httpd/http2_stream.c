@@ -94,11 +94,14 @@ static void destroy(struct http2_stream *stream)
     http2->spare_count++;
 }
 
-/* Its place is free at once, even if the client never reads the reset. */
-static void reset(struct http2_stream *stream, uint32_t code)
+/* Its place is free at once, even if the client never reads the reset. The code is not CANCEL, which
+ * Node's client does not report as an error. */
+static void reset(struct http2_stream *stream)
 {
     nghttp2_session *frames = stream->session->frames;
-    nghttp2_submit_rst_stream(frames, NGHTTP2_FLAG_NONE, stream->id, code);
+    bool has_whole_answer = nghttp2_session_get_stream_local_close(frames, stream->id) == 1;
+    nghttp2_submit_rst_stream(frames, NGHTTP2_FLAG_NONE, stream->id,
+                              has_whole_answer ? NGHTTP2_NO_ERROR : NGHTTP2_INTERNAL_ERROR);
     nghttp2_session_set_stream_user_data(frames, stream->id, NULL);
     destroy(stream);
 }
@@ -129,11 +132,11 @@ void http2_streams_serve(struct session *session)
         session->changed_count--;
         stream->is_changed = false;
         if (stream->connection.phase == CONNECTION_CLOSING)
-            reset(stream, NGHTTP2_CANCEL);
+            reset(stream);
         else if (request->is_sending)
             nghttp2_session_resume_data(session->frames, stream->id);
         else if (!request_continue(request))
-            reset(stream, NGHTTP2_INTERNAL_ERROR);
+            reset(stream);
     }
 }
 
@@ -240,7 +243,7 @@ static int on_data(nghttp2_session *frames, uint8_t flags, int32_t id, const uin
         return 0;
     stream->received_bytes += bytes;
     if (!request_receive(stream->connection.request, (const char *)data, bytes))
-        reset(stream, NGHTTP2_CANCEL);
+        reset(stream);
     return 0;
 }
 
@@ -264,7 +267,7 @@ static int on_frame(nghttp2_session *frames, const nghttp2_frame *frame, void *c
     if (stays_open && stream->is_complete && !request->is_sending)
         stays_open = request_continue(request);
     if (!stays_open)
-        reset(stream, NGHTTP2_INTERNAL_ERROR);
+        reset(stream);
     return 0;
 }
 

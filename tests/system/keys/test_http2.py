@@ -105,6 +105,22 @@ def test_a_stream_that_is_not_read_holds_up_no_other(shared, leader, open_sessio
     assert session.answer(stuck).body == b"x" * 1_000_000 and session.streams[half].status is None
 
 
+def test_an_answer_that_is_cut_off_ends_with_an_error(start_cluster, open_session):
+    """Node's client reports no error for CANCEL."""
+    cluster = start_cluster(queens=1, descriptors=512)
+    cluster.put("a", b"value")
+    session = open_session(cluster.await_leader(), window=1)
+
+    def cut_off():
+        number = session.begin("GET", "/kv/a")
+        session.until(lambda: session.streams[number].status or session.streams[number].reset)
+        return [stream.reset for stream in session.streams.values() if stream.status == 200 and stream.reset is not None]
+
+    for _ in range(200):  # more than there are places
+        cut_off()
+    assert set(await_(cut_off, "a slow reader makes room")) == {INTERNAL_ERROR}
+
+
 def test_a_client_may_cancel_many_streams(leader, open_session):
     """After 1,000, libnghttp2 would send a GOAWAY that omits the write, although it passes the write on."""
     session = open_session(leader)
