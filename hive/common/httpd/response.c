@@ -20,6 +20,9 @@
 /* Limits for parked streams in one turn, so that heartbeats are not delayed. */
 #define WOKEN_AT_ONCE 256
 #define WOKEN_NS      ((uint64_t)5 * 1000 * 1000)
+/* HTTP/2 reads the sources after the handlers of a socket, which may use up every turn. Sources still get
+ * this time. */
+#define SOURCES_NS ((uint64_t)2 * 1000 * 1000)
 /* Streams are polled in this many groups per interval, which saves turns of the loop. */
 #define POLL_GROUPS 10
 
@@ -143,12 +146,13 @@ static ssize_t read_next(struct hive_stream *stream, char *data, size_t bytes)
 {
     const struct hive_request *request = stream->request;
     stream->is_woken = false;
-    uint64_t start_ns = uv_hrtime();
+    uint64_t start_ns = uv_hrtime(), spent_ns = request->server->spent_ns;
     ssize_t count = request->connection->is_abandoned ? HIVE_STREAM_BROKEN
                     : stream->end                     ? stream->end
                     : stream->cipher                  ? read_encrypted(stream, data, bytes)
                                                       : read_source(stream, data, bytes);
     server_spend(request->server, start_ns, request->is_anonymous);
+    request->server->sources_ns += request->server->spent_ns - spent_ns;
     return count;
 }
 
@@ -178,7 +182,9 @@ ssize_t stream_read(struct hive_stream *stream, char *data, size_t bytes, bool m
     struct hive_server *server = stream->request->server;
     if (connection->phase == CONNECTION_CLOSING)
         return HIVE_STREAM_BROKEN;
-    if (!connection->is_abandoned && server_turn_is_over(server, 1, stream->request->is_anonymous)) {
+    bool has_own_time = connection->protocol->is_shared && server->sources_ns < SOURCES_NS;
+    if (!connection->is_abandoned && !has_own_time &&
+        server_turn_is_over(server, 1, stream->request->is_anonymous)) {
         connection_suspend(connection, server_now_ms(server), stream->source.bytes == HIVE_STREAM_OPEN_ENDED);
         return HIVE_STREAM_WAIT;
     }

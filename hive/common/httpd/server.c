@@ -279,7 +279,7 @@ static void check_time(uv_timer_t *timer)
 
 static void begin_turn(struct hive_server *server)
 {
-    server->spent_ns = server->anonymous_ns = 0;
+    server->spent_ns = server->anonymous_ns = server->sources_ns = 0;
     server->turn_bytes = server->anonymous_bytes = 0;
 }
 

@@ -68,6 +68,8 @@ struct hive_server {
     uint64_t spent_ns, anonymous_ns;
     /* The same for the size of the answers started in it. */
     size_t turn_bytes, anonymous_bytes;
+    /* The part of `spent_ns` that the sources of streams have taken. */
+    uint64_t sources_ns;
     /* Active while a protocol has something to do. Then the loop does not block. */
     uv_idle_t run_soon;
     /* When the next turn begins at the latest, or INT64_MAX. */

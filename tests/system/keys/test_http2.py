@@ -105,6 +105,23 @@ def test_a_stream_that_is_not_read_holds_up_no_other(shared, leader, open_sessio
     assert session.answer(stuck).body == b"x" * 1_000_000 and session.streams[half].status is None
 
 
+def test_costly_requests_hold_up_no_watcher(shared, leader, open_session):
+    for number in range(4):
+        shared.put(f"costly/{number}", b"\1" * 100_000)
+    session = open_session(leader)
+    watch = session.streams[session.begin("GET", "/watch?prefix=awaited")]
+    session.until(lambda: watch.body)
+    session.begin("PUT", "/kv/awaited")
+    listings = [session.begin("HEAD", "/kv?prefix=costly/&consistency=stale") for _ in range(200)]
+    for _ in range(1000):  # the queen always has more of them than fit into a turn
+        assert session.answer(listings.pop(0)).status == 200
+        if b"event: put" in watch.body:
+            return
+        listings.append(session.begin("HEAD", "/kv?prefix=costly/&consistency=stale"))
+        session.flush()
+    pytest.fail("the event has not arrived")
+
+
 def test_an_answer_that_is_cut_off_ends_with_an_error(start_cluster, open_session):
     """Node's client reports no error for CANCEL."""
     cluster = start_cluster(queens=1, descriptors=512)
