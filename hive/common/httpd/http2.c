@@ -5,6 +5,8 @@
  * ends after TURN_NS, however much is left to read. A client that does not read its answers is not read
  * either, so frames that demand an answer cannot pile up. And each stream counts as a connection. */
 #include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <sys/epoll.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -18,11 +20,14 @@
 #define EVENTS_AT_ONCE 64
 #define READ_BYTES     (16 * 1024)
 #define WRITE_BYTES    ((size_t)64 * 1024)
+/* The system would queue megabytes. Other answers would wait behind them, and a slow reader would seem to
+ * make no progress. */
+#define NOT_SENT_BYTES (128 * 1024)
 /* A session is not read while it has this many frames to send, and its socket is full. */
 #define QUEUED_FRAMES 256
 /* Enough to distinguish the preface from all methods of HTTP/1.1. */
 #define PREFACE_BYTES 3
-/* Bodies are taken from the library at once, and limited by their budget, so the windows need not be small. */
+/* Bodies are taken from the library at once, and limited by their budget, so the windows can be large. */
 #define STREAM_WINDOW_BYTES  HIVE_BODY_BYTES
 #define SESSION_WINDOW_BYTES (16 * HIVE_BODY_BYTES)
 
@@ -142,6 +147,8 @@ static bool open_session(struct session *session)
                                 sizeof settings / sizeof *settings) ||
         nghttp2_session_set_local_window_size(session->frames, NGHTTP2_FLAG_NONE, 0, SESSION_WINDOW_BYTES))
         abort(); /* out of memory */
+    setsockopt(session->connection->transport, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &(int){NOT_SENT_BYTES},
+               sizeof(int));
     http2->server->http2_sessions++;
     session->is_writable = true;
     if (http2->server->is_ending)

@@ -338,7 +338,7 @@ static const char *current_date(struct http2 *http2)
     return http2->date;
 }
 
-/* Headers about the connection are not allowed in HTTP/2. The only one with an effect is "Connection: close". */
+/* Headers about the connection are not allowed in HTTP/2. Only "Connection: close" has an effect. */
 static size_t add_fields(struct http2_stream *stream, nghttp2_nv *fields, size_t count)
 {
     const struct hive_buffer *headers = &stream->connection.request->headers;

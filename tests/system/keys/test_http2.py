@@ -105,6 +105,17 @@ def test_a_stream_that_is_not_read_holds_up_no_other(shared, leader, open_sessio
     assert session.answer(stuck).body == b"x" * 1_000_000 and session.streams[half].status is None
 
 
+def test_an_answer_does_not_wait_behind_megabytes_of_others(shared, leader, open_session):
+    shared.put("large", b"x" * 1_000_000)
+    session = open_session(leader)
+    session.sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)
+    large = [session.streams[session.begin("GET", "/kv/large?consistency=stale")] for _ in range(4)]
+    session.flush()
+    assert all(leader.is_up() for _ in range(10))  # meanwhile it sends all that the system takes
+    assert session.answer(session.begin("GET", "/healthz")).status == 200
+    assert sum(len(stream.body) for stream in large) < 1_000_000
+
+
 def test_costly_requests_hold_up_no_watcher(shared, leader, open_session):
     for number in range(4):
         shared.put(f"costly/{number}", b"\1" * 100_000)
