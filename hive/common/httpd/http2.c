@@ -238,7 +238,10 @@ static void on_events(uv_poll_t *poll, int status, int ready)
         session->has_hangup |= has_failed || events[i].events & EPOLLRDHUP;
         session->is_readable |= session->has_hangup || events[i].events & EPOLLIN;
         session->is_writable |= has_failed || events[i].events & EPOLLOUT;
-        session_queue(session);
+        if (session->frames)
+            session_queue(session);
+        else
+            step(session); /* it may be another node, which must not wait for all sessions */
     }
 }
 

@@ -10,7 +10,7 @@ import threading
 
 import pytest
 from certificates import Authority
-from cluster import PATIENCE_S, TOKEN, Cluster, await_
+from cluster import PATIENCE_S, TOKEN, Cluster, await_, connect
 from http2 import CONTINUATION, END_HEADERS, END_STREAM, HEADERS, PING, PREFACE, PRIORITY, RESET, SETTINGS, Session, frame, head
 from needs import need
 
@@ -116,19 +116,47 @@ def test_an_answer_does_not_wait_behind_megabytes_of_others(shared, leader, open
     assert sum(len(stream.body) for stream in large) < 1_000_000
 
 
-def test_costly_requests_hold_up_no_watcher(shared, leader, open_session):
+def add_costly_listing(cluster):
+    """Returns its path."""
     for number in range(4):
-        shared.put(f"costly/{number}", b"\1" * 100_000)
-    session = open_session(leader)
+        cluster.put(f"costly/{number}", b"\1" * 100_000)
+    return "/kv?prefix=costly/&consistency=stale"
+
+
+def test_a_new_connection_does_not_wait_for_all_sessions(start_cluster, open_session):
+    def refusals(metrics):
+        return next(line for line in metrics.splitlines() if line.startswith(b'hive_http_requests_total{status="4xx"}'))
+
+    cluster = start_cluster(queens=1)
+    leader, costly = cluster.await_leader(), add_costly_listing(cluster)
+    with contextlib.closing(connect(leader.address, None)) as newcomer:
+        sessions = [open_session(leader) for _ in range(30)]
+        for session in sessions:
+            session.answer(session.begin("GET", "/healthz"))
+        newcomer.connect()
+        before = refusals(leader.call("GET", "/metrics").body)
+        leader.pause()
+        sessions[-1].begin("GET", "/no-route")
+        for session in sessions:
+            for _ in range(20):
+                session.begin("HEAD", costly)
+            session.flush()
+        newcomer.request("GET", "/metrics", headers={"Authorization": f"Bearer {TOKEN}"})
+        leader.resume()
+        assert refusals(newcomer.getresponse().read()) == before
+
+
+def test_costly_requests_hold_up_no_watcher(shared, leader, open_session):
+    session, costly = open_session(leader), add_costly_listing(shared)
     watch = session.streams[session.begin("GET", "/watch?prefix=awaited")]
     session.until(lambda: watch.body)
     session.begin("PUT", "/kv/awaited")
-    listings = [session.begin("HEAD", "/kv?prefix=costly/&consistency=stale") for _ in range(200)]
+    listings = [session.begin("HEAD", costly) for _ in range(200)]
     for _ in range(1000):  # the queen always has more of them than fit into a turn
         assert session.answer(listings.pop(0)).status == 200
         if b"event: put" in watch.body:
             return
-        listings.append(session.begin("HEAD", "/kv?prefix=costly/&consistency=stale"))
+        listings.append(session.begin("HEAD", costly))
         session.flush()
     pytest.fail("the event has not arrived")
 
