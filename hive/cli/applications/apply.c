@@ -472,6 +472,26 @@ static enum hive_exit take_step(struct apply *apply, size_t index)
     return result;
 }
 
+/* A failed job counts as a shortfall of the cluster until it is stopped. With `is_down`, none is wanted. */
+static enum hive_exit dismiss_jobs(struct apply *apply, const char *state, bool is_down)
+{
+    enum hive_exit result;
+    char *path = hive_format("/tasks?limit=%d&state=%s", HIVE_LIST_ENTRIES, state);
+    cJSON *all = cli_get_pages(&apply->cli, path, "tasks", &result);
+    const cJSON *listed, *list = hive_json_find(all, "tasks");
+    cJSON_ArrayForEach(listed, list) {
+        struct hive_task job = hive_task_of(listed);
+        struct step step = {0};
+        snprintf(step.id, sizeof step.id, "%s", job.id);
+        if (!result && *job.shortfall && strcmp(job.application, apply->application.name) == 0 &&
+            (is_down || !application_find(&apply->application, job.name)))
+            result = begin_stop(apply, &step);
+    }
+    cJSON_Delete(all);
+    free(path);
+    return result;
+}
+
 /* ---- the verbs ---- */
 
 static enum hive_exit bring_up(struct apply *apply)
@@ -597,6 +617,10 @@ static enum hive_exit run_file(struct apply *apply, bool is_down)
         return cli_fail(result, "%s", error.message);
     apply->wait = cli_wait_prepare(&apply->cli, CLI_GOAL_UP);
     result = is_down ? take_down(apply) : bring_up(apply);
+    if (!result && !apply->is_dry)
+        result = dismiss_jobs(apply, "failed", is_down);
+    if (!result && !apply->is_dry)
+        result = dismiss_jobs(apply, "lost", is_down);
     if (apply->has_changed && (result == HIVE_EXIT_UNAVAILABLE || result == HIVE_EXIT_USAGE))
         return cli_fail(HIVE_EXIT_INCOMPLETE, "only a part of the changes was made");
     return result;

@@ -15,9 +15,9 @@
 
 #define BUFFER_BYTES (64 * 1024)
 /* A target that has failed is not tried for the first time, and only as a last resort for the second. */
-#define RETRY_MS    50
-#define AVOID_MS    2000
-#define KEEPALIVE_S 60
+#define RETRY_MS       50
+#define AVOID_MS       2000
+#define KEEPALIVE_S    60
 #define PROBE_PAUSE_MS 500
 /* A connection to a target in doubt is probed at this interval, and reset after this many lost packets and
  * this time without an acknowledgement. */
