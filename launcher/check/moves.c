@@ -66,13 +66,19 @@ uint64_t move_strand(struct trial *trial, int leader, unsigned key, int count)
     return first;
 }
 
-/* The delay keeps the news of the commit from the followers. */
+/* The delay keeps the news of the commit from the followers. A program may give up on slow replies, so it does
+ * not have to answer while there is one. */
 void move_put_and_kill_leader(struct trial *trial, unsigned side)
 {
-    trial_degrade(trial, (struct network_link){.delay_ms = trial_patience_ms(20)});
+    const int64_t delays_ms[] = {trial_patience_ms(20), 10};
     trial->fatal_put = trial->history.count + 1;
-    clients_require(trial, PUT, 1, side);
+    for (size_t i = 0; i < sizeof delays_ms / sizeof *delays_ms && trial->fatal_put; i++) {
+        trial_degrade(trial, (struct network_link){.delay_ms = delays_ms[i]});
+        clients_try(trial, PUT, 1, side, trial_timer_ms(trial) + 2 * trial->election_ms);
+    }
     trial_degrade(trial, (struct network_link){0});
+    if (!trial_expect(trial, !trial->fatal_put, "no put succeeded while messages were delayed"))
+        clients_require(trial, PUT, 1, side);
 }
 
 bool move_challenge(struct trial *trial, int candidate, unsigned voters)

@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"log"
-	"math/rand"
 	"os"
 	"reflect"
 	"strings"
@@ -61,8 +60,6 @@ func init() {
 	check(err)
 	check(syscall.Dup3(2, 1, 0))
 	output = json.NewEncoder(os.NewFile(uintptr(file), "messages"))
-	// Before Go 1.20, all replicas would draw the same election timeouts.
-	rand.Seed(lastCall + int64(os.Getpid()))
 }
 
 func check(err error) {

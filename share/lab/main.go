@@ -8,6 +8,7 @@ import (
 	"flag"
 	"io"
 	"log"
+	"math/rand"
 	"os"
 	"reflect"
 	"strings"
@@ -216,6 +217,12 @@ func apply(channel reflect.Value) {
 	}
 }
 
+// In the lab, all peers draw from one generator, so their timeouts differ whatever its seed is. A solution may
+// set that in init or in Make.
+func reseed() {
+	rand.Seed(time.Now().UnixNano() + int64(os.Getpid()))
+}
+
 // start calls Make(peers, me, persister, applyCh).
 func start(self string, nodes []string) {
 	labrpc.Self, labrpc.Observe = self, observe
@@ -238,7 +245,9 @@ func start(self string, nodes []string) {
 		restore(data)
 	}
 	channel := reflect.MakeChan(reflect.ChanOf(reflect.BothDir, makeRaft.Type().In(3).Elem()), 0)
+	reseed()
 	results := makeRaft.Call([]reflect.Value{reflect.ValueOf(peers), reflect.ValueOf(me), persister, channel})
+	reseed()
 	reflect.ValueOf(&peer).Elem().Set(results[0])
 	close(made)
 	go apply(channel)

@@ -74,6 +74,7 @@ STYLES = {
     "single": "an append has at most one entry",
     "step-back": "a leader goes back one entry for each heartbeat, and sends five times as many of these",
     "probe": "heartbeats have no entries",
+    "impatient": "a leader ignores a reply that has taken more than 35 ms",
     "sessions": "a put is applied only if its serial number is the highest of its client so far",
     "pre-vote": "an election begins only if a majority without a leader would vote",
     "fast": "all timers are four times as fast",
@@ -218,7 +219,8 @@ class Raft:
         before = self.next[to] - 1
         entries = [] if is_empty else self.log[before + 1:before + 1 + (1 if "single" in self.styles else BATCH)]
         self.next[to] += len(entries)
-        self.send(to, "append", prev_index=before, prev_term=self.log[before]["term"], entries=entries, commit=self.commit)
+        self.send(to, "append", prev_index=before, prev_term=self.log[before]["term"], entries=entries, commit=self.commit,
+                  sent="impatient" in self.styles and time.monotonic())
 
     def on_append(self, message):
         index = message["prev_index"]
@@ -243,7 +245,7 @@ class Raft:
         if "apply-on-append" in self.bugs:
             self.apply(index)
         self.apply(min(message["commit"], self.last if "commit-beyond" in self.bugs else index))
-        self.send(message["src"], "append_reply", success=True, index=index)
+        self.send(message["src"], "append_reply", success=True, index=index, sent=message["sent"])
 
     def on_append_reply(self, message):
         follower, index = message["src"], message["index"]
@@ -252,6 +254,8 @@ class Raft:
         if not message["success"]:
             if "no-retry" not in self.bugs:
                 self.next[follower] = min(self.next[follower], max(index, 0) + 1)  # sent with the next heartbeat
+            return
+        if "impatient" in self.styles and time.monotonic() > message["sent"] + 0.035:
             return
         if "match-own-log" in self.bugs:
             index = self.last

@@ -285,6 +285,11 @@ def test_a_repair_is_judged_by_whether_it_advances(state):
     assert all(found["result"] == "no_progress" and "earlier entries" in found["rule"] for found in stuck), stuck
 
 
+def test_a_leader_that_gives_up_on_slow_replies_is_not_accused(state):
+    found = check(state, replica(style="impatient"), "killed-after-ok", f"--timeout={8 * SLOWNESS}s")
+    assert found["result"] in ("passed", "not_tested"), found
+
+
 def test_a_rule_has_no_fault_only_if_no_run_of_its_scenarios_has_failed(state):
     program = changed_skeleton('self.store[message["key"]] = message["value"]', f"""self.store[message["key"]] = message["value"]
             os.makedirs(f"{state.home}/leaders/{{os.getpid()}}", exist_ok=True)

@@ -3,6 +3,7 @@
 import json
 import os
 import pathlib
+import re
 import subprocess
 
 import pytest
@@ -81,6 +82,14 @@ def test_snapshots_can_be_left_out(state, lab):
 def test_a_gap_in_the_applied_entries_is_named(state, lab):
     result = check(state, write_lab(lab, 2025, "CommandIndex: rf.applied}", "CommandIndex: 2 * rf.applied}"), ".", "--only=no-faults")
     assert result.returncode == 1 and "delivered index 2 after 0" in result.stdout, result
+
+
+def test_peers_draw_different_numbers_whatever_the_seed_is(state, lab):
+    package = write_lab(lab, 2022, "	rf.applied = rf.stored.Base\n	for", "	rand.Seed(1)\n	for")
+    source = (package / "raft.go").read_text().replace('"sync"', '"sync"; "math/rand"')
+    (package / "raft.go").write_text(source.replace("{ return 42,", '{ fmt.Println("drew", rand.Int63()); return 42,'))
+    replicas = Replicas(state, str(package))
+    assert len({await_(lambda: re.search(r"drew (\d+)\n", replicas.log(name)), "it has drawn")[1] for name in replicas.names}) == 3
 
 
 def test_errors_of_the_compiler_are_shown(state, lab):
