@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/state_place.h"
 #include "base/user_locale.h"
 #include "chaos/schedule.h"
 #include "check/runs.h"
@@ -237,8 +238,10 @@ static int run(struct check *check)
     free(state);
     free(name);
     /* An unfinished report finds a wrong path now, and replaces the results of the last run. */
-    if (!check->directory || write_junit(check, &error) ||
-        hive_file_make_directories(check->directory, 0700, &error))
+    if (!check->directory || write_junit(check, &error))
+        return hive_options_fail(HIVE_EXIT_FAILED, &error);
+    int result = hive_file_make_directories(check->directory, 0700, &error);
+    if (state_place_advise(&error, result, check->artifacts ? "--artifacts" : STATE_PLACE_VARIABLE))
         return hive_options_fail(HIVE_EXIT_FAILED, &error);
     const struct sigaction action = {.sa_handler = on_interrupt, .sa_flags = (int)SA_RESETHAND};
     sigaction(SIGINT, &action, NULL);
@@ -246,7 +249,7 @@ static int run(struct check *check)
     hive_buffer_format(&text, "checking %d copies of %s, seed %" PRId64 "\n", REPLICAS, check->report.program,
                        check->settings.seed);
     print(check->is_json ? stderr : stdout, &text);
-    int result = check->is_lab ? run_lab(check, &error) : run_scenarios(check, &error);
+    result = check->is_lab ? run_lab(check, &error) : run_scenarios(check, &error);
     rmdir(check->directory);
     if (result && stop > 0)
         return 128 + stop;

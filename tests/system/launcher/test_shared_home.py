@@ -71,3 +71,9 @@ def test_an_unsuitable_folder_is_reported_with_the_way_out(state, tmp_path, faul
     if fault != "no-sockets":
         node = hive("--queen", "--port", str(free_port()), environment=state.environment)
         assert node.returncode != 0 and b"choose one with --data-dir" in node.stderr, node
+
+
+def test_check_names_the_way_out_of_an_unsuitable_folder(state, tmp_path):
+    (tmp_path / "hive-runs").touch()
+    state.environment["XDG_STATE_HOME"] = str(tmp_path)
+    assert state.refused("check", "true").count("with XDG_STATE_HOME") == 1
