@@ -1,13 +1,14 @@
 """The packed programs (`make static`) need nothing but a kernel: they run where no other file is."""
 
 import os
+import re
 import shlex
 import shutil
 import subprocess
 
 import pytest
 
-from cluster import PATIENCE_S
+from cluster import BUILD, PATIENCE_S
 from containers import pack_programs
 from test_build import VARIANT
 
@@ -26,7 +27,13 @@ def packed(tmp_path_factory):
         (root / name).mkdir()
     if subprocess.run([*UNSHARE, "sh", "-c", MOUNT], cwd=root, capture_output=True, check=False).returncode:
         pytest.skip("file systems cannot be mounted here")
-    archive = pack_programs(tmp_path_factory.mktemp("build")) + ".tar.gz"
+    # Without root, libraries are below the sources, whose path may have a blank.
+    unpacked = tmp_path_factory.mktemp("packages") / "my clone"
+    unpacked.mkdir()
+    shutil.copy(re.search(r"=> (.*/libuv\S*)", subprocess.check_output(["ldd", f"{BUILD}/bin/hive"], text=True))[1], unpacked)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("LD_LIBRARY_PATH", str(unpacked), prepend=":")
+        archive = pack_programs(tmp_path_factory.mktemp("build")) + ".tar.gz"
     subprocess.run(["tar", "-xzf", archive], cwd=root, check=True)
     assert os.listdir(root / "hive" / "lib") == ["hive"], "in /usr/local, its libraries must not replace the system's"
 
