@@ -60,6 +60,54 @@ def test_packages_are_unpacked_for_a_user_who_may_not_use_sudo(tmp_path, command
     assert result.returncode == 0 and re.findall("^(?:unpacked|asked)$", result.stdout, re.MULTILINE) == [done], result
 
 
+def test_sudo_names_the_way_without_a_password_and_lets_no_package_ask(tmp_path):
+    """sudo drops the environment, and a question of tzdata would wait unseen."""
+    admin = {"id": '[ "$1" = -u ] && echo 1000 || echo users sudo', "unpack": "echo unpacked"}
+    result = install(tmp_path, "apt-get", LACKS_TWO, sudo='echo "$*" >&2', **admin)
+    assert re.search("Ctrl-D.* DEBIAN_FRONTEND=noninteractive apt-get install", result.stderr), result
+    result = install(tmp_path, "apt-get", LACKS_TWO, sudo="exit 1", **admin)
+    assert result.returncode == 0 and "unpacked" in result.stdout, result
+
+
+def test_an_interrupted_unpacking_is_repeated(tmp_path):
+    """The first package satisfies pkg-config, but only the second has the library."""
+    clone, commands = tmp_path / "my clone", tmp_path / "commands"
+    shutil.copytree(TOOLS, clone / "share/tools")
+    commands.mkdir()
+    for package in ("a", "b"):
+        (tmp_path / package / "usr").mkdir(parents=True)
+        (tmp_path / package / "usr" / package).touch()
+    for name, text in {
+        "id": "echo 1000",
+        "sudo": "exit 1",
+        "pkg-config": f'[ $2 != libuv ] || [ -e "{clone}/build/packages/usr/a" ]',
+        "apt-get": 'cd "${2%/*}/archives" && touch a.deb b.deb',
+        "dpkg-deb": f'name=$(basename "$2" .deb); [ $name != "$STOP_AT" ] || kill $PPID; tar -C {tmp_path}/$name -c .',
+    }.items():
+        script(commands / name, text)
+
+    def run(stop_at):
+        return subprocess.run([clone / "share/tools/install-dependencies", "build"], capture_output=True, check=False,
+                              env={"PATH": f"{commands}:{os.environ['PATH']}", "STOP_AT": stop_at}).returncode
+
+    assert run("b") != 0 and os.listdir(clone / "build") == ["packages"]
+    (clone / "build/packages/usr/b").unlink(missing_ok=True)
+    assert run("") == 0 and (clone / "build/packages/usr/b").exists()
+
+
+def test_an_installation_keeps_no_library_of_an_earlier_one(tmp_path):
+    """It would hide the system's newer one."""
+    folder = tmp_path / "lib/hive-packages"
+    folder.mkdir(parents=True)
+    (folder / "libssl.so.3").touch()
+    (tmp_path / "my packages").mkdir()
+    (tmp_path / "my packages/libuv.so.1").touch()
+    script(tmp_path / "ldd", 'echo "libuv.so.1 => $HIVE_PACKAGES/libuv.so.1 (0x1)"')
+    subprocess.run([f"{ROOT}/share/packaging/install-unpacked", tmp_path, "program"], check=True,
+                   env={"PATH": f"{tmp_path}:{os.environ['PATH']}", "HIVE_PACKAGES": str(tmp_path / "my packages")})
+    assert os.listdir(folder) == ["libuv.so.1"]
+
+
 def test_a_missing_compiler_is_one_sentence(tmp_path):
     result = install(tmp_path, "apt-get", "true", cc=None)
     assert (result.returncode, result.stdout) == (1, "")
@@ -89,6 +137,10 @@ def test_a_terminal_gets_one_line_of_progress_with_the_errors_and_the_status(tmp
     (tmp_path / "go").touch()
     terminal.await_text("^broken\n.*\nstatus-2")
     assert "building" not in terminal.text() and "a.c" not in terminal.text()
+    terminal.type(f"clear; {TOOLS}/with-progress make 2>errors; echo logged-$?")
+    terminal.press("Enter")
+    terminal.await_text("^logged-2")
+    assert "broken" in (tmp_path / "errors").read_text()
     log = subprocess.run([f"{TOOLS}/with-progress", "make", "b"], cwd=tmp_path, capture_output=True, text=True, check=True)
     assert "  CC   b.c\n" in log.stdout
 
