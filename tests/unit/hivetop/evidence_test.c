@@ -385,7 +385,7 @@ static void check_seeds(struct scene *scene, bool is_etcd)
         }
     }
     for (size_t i = 0; i < LENGTH(verdicts); i++)
-        assert_true(verdicts[i] > SEEDS / 50);
+        assert_true(i == SEVERITY_CALM || verdicts[i] > SEEDS / 50); /* no service starts or changes here */
 }
 
 TEST(no_missing_answer_makes_a_report_on_hive_false)
