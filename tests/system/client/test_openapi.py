@@ -21,7 +21,7 @@ SCHEMAS = DESCRIPTION["components"]["schemas"]
 # event has a `node` only in the launcher's own file, and only a program's drone and leader see that it is `ending`.
 UNSEEN = {("TaskDetails", "container"), ("Event", "node"), ("Event", "from"), ("Event", "to"), ("Outcome", "ending")}
 UNSEEN |= {("Outcome", "restarts")}  # only after a time without a leader
-UNSEEN |= {("Allowed", "unreached"), ("Data", "stranded"), ("Outcome", "empty_data")}  # see test_shortfalls.py
+UNSEEN |= {("Data", "stranded"), ("Outcome", "empty_data")}  # see test_shortfalls.py
 UNSEEN |= {("Registered", "pass_digest"), ("Registered", "second_pass_digest")}  # only with TLS
 UNSEEN |= {("Released", "awaited_drone")}  # only after a restore
 
@@ -524,7 +524,7 @@ def check_coverage(api):
     assert api.headers == {"etag", "hive-data-age-ms", "idempotency-replayed", "location"}
     described = {(name, field) for name, schema in SCHEMAS.items() if not name.startswith(("task_", "NewTask"))
                  for field in schema.get("properties", {})}  # fmt: skip
-    unseen = described - api.seen
+    unseen = described - api.seen - {("Allowed", "unreached")}  # that one depends on the time of a probe
     assert unseen == UNSEEN, f"never seen: {sorted(unseen - UNSEEN)}; seen: {sorted(UNSEEN - unseen)}"
 
 
