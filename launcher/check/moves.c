@@ -66,8 +66,8 @@ uint64_t move_strand(struct trial *trial, int leader, unsigned key, int count)
     return first;
 }
 
-/* The delay keeps the news of the commit from the followers. A program may give up on slow replies, so it does
- * not have to answer while there is one. */
+/* The delay keeps the news of the commit from the followers. A program may give up on slow replies, so it
+ * does not have to answer while there is one. */
 void move_put_and_kill_leader(struct trial *trial, unsigned side)
 {
     const int64_t delays_ms[] = {trial_patience_ms(20), 10};

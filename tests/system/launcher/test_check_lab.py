@@ -30,7 +30,8 @@ def write_lab(top, year, old="", new=""):
         files["raft/types.go"] = "package raft\n" + APPLY_MSG
     else:
         package, words = "raft1", ['; "6.5840/raftapi"; tester "6.5840/tester1"', "tester.Persister", "raftapi.ApplyMsg", "raftapi.Raft"]
-        files["raftapi/raftapi.go"] = "package raftapi\ntype Raft interface { Start(interface{}) (int, int, bool); GetState() (int, bool) }\n" + APPLY_MSG
+        files["raftapi/raftapi.go"] = "package raftapi\ntype Raft interface { Start(interface{}) (int, int, bool); GetState() (int, bool) }"
+        files["raftapi/types.go"] = "package raftapi\n" + APPLY_MSG
         files["tester1/annotation.go"] = "package tester\n" + UNAVAILABLE
         files["raft1/server.go"] = "package raft\ntype rfsrv struct{ ts *Test }\n"
     assert old in STAND_IN
