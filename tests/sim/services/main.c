@@ -131,7 +131,9 @@ static void change_address(struct drone *drone)
         return;
     cut_off(drone, world_between(0, 1));
     uint64_t port = number_after(drone->address, ":") + 1;
-    snprintf(drone->address, sizeof drone->address, "%s:%u", drone->name, (unsigned)(uint16_t)port);
+    char *digits = strchr(drone->address, ':') + 1;
+    snprintf(digits, sizeof drone->address - (size_t)(digits - drone->address), "%u",
+             (unsigned)(uint16_t)port);
     world_trace("it returns as %s", drone->address);
     world->counts->new_addresses++;
 }
