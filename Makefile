@@ -374,7 +374,8 @@ install-target: install-path
 
 # The documents, and the files that they link to. Messages and links need the paths that these have in the sources.
 MANUALS := README.md SECURITY.md ARCHITECTURE.md CHANGELOG.md CONTRIBUTING.md LICENSE share/lessons/README \
-           $(wildcard docs/*.md docs/*.svg share/*.schema.json share/examples/*.* share/examples/*/*.* share/kubernetes/* share/systemd/*)
+           $(wildcard docs/*.md docs/*/*.md docs/*.svg share/*.schema.json) \
+           $(wildcard share/examples/*.* share/examples/*/*.* share/kubernetes/* share/systemd/*)
 
 install-manual: install-target
 	@$(foreach folder,$(sort $(dir $(MANUALS))),install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/doc/hive/$(folder) \

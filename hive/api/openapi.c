@@ -430,7 +430,8 @@ static void add_components(cJSON *components)
     add_text(signature, "type", "http");
     add_text(signature, "scheme", "Hive-HMAC");
     add_text(signature, "description",
-             "A signature made with the cluster's token, which Hive's own programs send: see docs/design.md");
+             "A signature made with the cluster's token, which Hive's own programs send: see "
+             "docs/internals/design.md");
 }
 
 static char *text;

@@ -7,7 +7,7 @@
  * the same updates, byte for byte, so a failing run of the simulator can be repeated.
  *
  * "§" numbers cite Ongaro's dissertation, "Consensus: Bridging Theory and Practice" (2014); "Fig. 2" is the
- * summary figure of the extended Raft paper (2014). "Rule N" is a rule of docs/raft-rules.md, which lists the
+ * summary figure of the extended Raft paper (2014). "Rule N" is in docs/internals/raft-rules.md, with the
  * code, tests and seeded bugs of each.
  *
  * THE ORDERING CONTRACT (what must be durable before what may be sent)

@@ -5,7 +5,7 @@
  * with a random number that identifies the receiver's process. So clocks of two machines are never compared,
  * and a copy of a request is useless at another node, after a restart, and after HIVE_SIGNATURE_AGE_MS.
  * Each signature has a random nonce, so an answer fits no other request.
- * docs/design.md describes the protocol. Thread-safe. */
+ * docs/internals/design.md describes the protocol. Thread-safe. */
 #ifndef HIVE_SIGNATURE_H
 #define HIVE_SIGNATURE_H
 

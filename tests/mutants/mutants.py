@@ -1,5 +1,5 @@
 """The bugs for tests/mutants/run. Each one replaces a text (`find`) that occurs exactly once in a source file. `rule` is what it breaks: a
-rule of docs/raft-rules.md with its number, or another promise."""
+rule of docs/internals/raft-rules.md with its number, or another promise."""
 
 from collections import namedtuple
 

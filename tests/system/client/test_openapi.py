@@ -30,7 +30,6 @@ USUAL_HEADERS = {"allow", "cache-control", "connection", "content-disposition", 
                  "cross-origin-resource-policy", "x-frame-options",
                  "hive-time", "transfer-encoding", "upgrade", "www-authenticate", "x-accel-buffering"}  # fmt: skip
 
-
 def resolve(part):
     """The schema, parameter or response that `part` is or refers to, and its name."""
     name = None
@@ -40,7 +39,6 @@ def resolve(part):
         for step in path:
             part = part[step]
     return part, name
-
 
 def closed(schema):
     """The same schema, but unknown fields are errors."""
@@ -53,14 +51,11 @@ def closed(schema):
         schema.setdefault("additionalProperties", False)
     return schema
 
-
 CLOSED = {"components": closed(DESCRIPTION["components"])}
-
 
 def errors_of(schema, value):
     validator = jsonschema.Draft202012Validator({**closed(schema), **CLOSED})
     return [f"{'/'.join(map(str, error.absolute_path))}: {error.message}" for error in validator.iter_errors(value)]
-
 
 class Api:
     """Calls nodes, and compares requests and answers with the description."""
@@ -128,13 +123,11 @@ class Api:
         if media.endswith("json"):
             self.check(response["content"][media]["schema"], answer.json())
 
-
 def test_the_document_is_valid():
     need("openapi-spec-validator")
     validator = path_of("openapi-spec-validator")
     result = subprocess.run([validator, "-"], input=json.dumps(DESCRIPTION), capture_output=True, text=True, check=False)
     assert result.returncode == 0, result.stdout + result.stderr
-
 
 def test_every_name_is_explained_and_every_reference_leads_somewhere():
     printed = subprocess.run([HIVE, "--generate-openapi"], capture_output=True, text=True, check=True)
@@ -161,10 +154,8 @@ def test_every_name_is_explained_and_every_reference_leads_somewhere():
         jsonschema.Draft202012Validator.check_schema(schema)
         visit(schema, name)
 
-
 # Names that stay although they have two types: docs/api.md lists them, too.
 TWO_TYPES = {"drones", "tasks", "status", "next", "to", "exec", "container", "success", "succeeded", "result", "leader", "version"}
-
 
 def type_of(schema):
     schema, _ = resolve(schema)
@@ -174,7 +165,6 @@ def type_of(schema):
     type_name = schema.get("type", "any")
     return "integer" if type_name == "number" else type_name
 
-
 def test_a_name_has_one_type():
     types = {}
     for name, schema in SCHEMAS.items():
@@ -183,11 +173,9 @@ def test_a_name_has_one_type():
                 types.setdefault(field, set()).add(type_of(inner))
     assert {name for name, found in types.items() if len(found) > 1} == TWO_TYPES
 
-
 def test_a_state_machine_program_may_answer_any_json():
     for result in ("text", 3, None, {"counters": [1, 2]}):
         assert not errors_of({"$ref": "#/components/schemas/Applied"}, {"index": 1, "term": 1, "result": result})
-
 
 def copies_of_data(api, queen, drone):
     await_(lambda: api.call(queen, "GET", "/data/db.1").json()["condition"] == "current", "it is marked")
@@ -206,7 +194,6 @@ def copies_of_data(api, queen, drone):
     api.call(drone, "GET", "/copies?after=a")
     await_(lambda: api.call(queen, "GET", "/data").json()["copies"], "the leader lists it")
 
-
 def raft(api, receiver, leader):
     """The RPCs, from a candidate and a leader of the first term, which is over."""
     sender, to = int(leader.health()["id"]), int(receiver.health()["id"])
@@ -223,12 +210,10 @@ def raft(api, receiver, leader):
               "data": base64.b64encode(b"x").decode()})  # fmt: skip
     api.call(receiver, "POST", "/timeout_now", old)
 
-
 def stream(api, queen, other):
     """Only a queen can sign this request. All that the cluster does here goes through such connections."""
     api.call(queen, "GET", f"/stream?from={other.health()['id']}&to={queen.health()['id']}", status=403)
     api.called["stream"].add("101")
-
 
 def joining(api, queen):
     """This cluster has no authority. test_joining.py has one that does."""
@@ -238,7 +223,6 @@ def joining(api, queen):
     for name in ("get_authority", "make_join_tokens", "issue_certificate"):
         api.called[name].add("200")
     api.seen |= {(name, field) for name in ("JoinTokens", "Certificate") for field in SCHEMAS[name]["properties"]}
-
 
 def keys(api, queen):
     api.call(queen, "PUT", "/kv/a", b"1", status=201, headers={"If-None-Match": "*", "Idempotency-Key": "k1"})
@@ -278,7 +262,6 @@ def keys(api, queen):
     api.call(queen, "DELETE", f"/leases/{lease}")
     api.call(queen, "GET", "/leases/4711", status=404)
 
-
 def entries(api, queen):
     index = api.call(queen, "POST", "/entries", b"PUT b 1").json()["index"]
     api.call(queen, "POST", "/entries", b"GET b")
@@ -290,14 +273,12 @@ def entries(api, queen):
     api.call(queen, "GET", f"/entries?from={index}&to={index + 9}")
     api.call(queen, "GET", f"/entries/{index}/trace")
 
-
 def projects(api, queen):
     project = Project()
     for path, body in ((project.path, project.index), (f"{project.path}/pieces/1", packed(b"text"))):
         api.call(queen, "GET", path, status=404)
         api.call(queen, "PUT", f"{path}?sealed=0", body)
         assert api.call(queen, "GET", f"{path}?task=task-1").body == body
-
 
 def tasks(api, cluster, queen):
     drone = cluster.drones[0]
@@ -380,7 +361,6 @@ def tasks(api, cluster, queen):
         api.call(queen, "GET", f"/tasks/{task}")
     api.call(on, "GET", f"/tasks/{running}?attempt=1")
 
-
 def commands(api, cluster, queen):
     program = {"argv": ["sleep", "600"], "check": "test ! -e broken", "check_interval_s": 0.1, "check_retries": 100000}
     task = api.call(queen, "POST", "/submit_task", {"exec": program}).json()["id"]
@@ -395,7 +375,6 @@ def commands(api, cluster, queen):
     await_(lambda: api.call(drone, "GET", f"/tasks/{task}").json().get("unhealthy"), "its check fails")
     api.call(queen, "POST", f"/tasks/{task}/stop")
 
-
 def drones(api, cluster, queen):
     api.call(queen, "GET", "/drones?limit=1")
     job = api.call(queen, "POST", "/submit_task", {"exec": {"argv": ["sleep", "600"]}}).json()["id"]
@@ -409,7 +388,6 @@ def drones(api, cluster, queen):
     api.call(queen, "DELETE", f"/drones/{address}/drain")
     by_hand = {"hostname": "m1", "address": f"127.0.0.1:{free_port()}", "name": "by-hand", "capacity": 1, "version": "1"}
     api.call(queen, "POST", "/register", by_hand)
-
 
 def transfers(api, drone):
     def await_state(path, state):
@@ -427,7 +405,6 @@ def transfers(api, drone):
     api.call(drone, "DELETE", path)
     api.call(drone, "DELETE", "/copies/a.1-1")
 
-
 def members(api, cluster, leader):
     new = cluster.add_queen("--standby")
     identity = await_(lambda: api.call(new, "GET", "/members").json()["id"], "the new queen answers")
@@ -442,14 +419,12 @@ def members(api, cluster, leader):
     api.call(leader, "POST", "/members/best/transfer")
     return cluster.await_leader()
 
-
 def faults(api, queen):
     rule = {"to": f"127.0.0.1:{free_port()}", "cut": False, "delay_ms": 1, "jitter_ms": 1, "loss_percent": 0.5}
     api.call(queen, "PUT", "/faults", {"rules": [rule], "slow": 2, "tie": False})
     api.call(queen, "GET", "/faults")
     api.call(queen, "GET", "/healthz?drones=0")
     api.call(queen, "PUT", "/faults", {"rules": []})
-
 
 def watch(api, cluster, queen, early):
     events = api.find("GET", "/watch")[0]["responses"]["200"]["content"]["text/event-stream"]["x-events"]
@@ -475,14 +450,12 @@ def watch(api, cluster, queen, early):
     assert names == set(events)
     api.called["watch"] = {"200"}
 
-
 def warnings(api, queen):
     queen.kill()
     queen.environment = {**queen.environment, "HIVE_TOKEN": "f" * 32}
     queen.start()
     await_(lambda: queen.health()["warnings"], "it warns of the wrong token")
     api.call(queen, "GET", "/healthz", token=None)
-
 
 def test_every_answer_is_as_described(start_cluster):
     cluster = start_cluster(queens=3, drones=2, drone_options=["--allow", "exec,container", "--engine", "true", "--enable-faults"],
@@ -515,7 +488,6 @@ def test_every_answer_is_as_described(start_cluster):
     warnings(api, cluster.queens[0])
     check_coverage(api)
 
-
 def check_coverage(api):
     operations = [operation for item in DESCRIPTION["paths"].values() for operation in item.values()]
     for operation in operations:
@@ -527,13 +499,14 @@ def check_coverage(api):
     unseen = described - api.seen - {("Allowed", "unreached")}  # that one depends on the time of a probe
     assert unseen == UNSEEN, f"never seen: {sorted(unseen - UNSEEN)}; seen: {sorted(UNSEEN - unseen)}"
 
-
 def test_every_route_is_described():
     with open(os.path.join(ROOT, "hive", "api", "routes.c"), encoding="utf-8") as source:
         routes = set(re.findall(r'^    {"([A-Z]+)", "([^"]+)"', source.read(), re.MULTILINE))
     described = {(method.upper(), path) for path, item in DESCRIPTION["paths"].items() for method in item}
-    with open(os.path.join(ROOT, "docs", "api.md"), encoding="utf-8") as page:
-        text = page.read()
+    text = ""
+    for name in ("api.md", "internals/node-api.md"):
+        with open(os.path.join(ROOT, "docs", name), encoding="utf-8") as page:
+            text += page.read()
     missing = [path for _, path in routes if not re.search(re.escape(path.replace("...", "KEY")) + "[`?]", text)]
     assert not missing, f"docs/api.md does not mention {missing}"
     assert described == {(method, re.sub(r"/([A-Z]+)", lambda m: f"/{{{m[1].lower()}}}", path).replace("...", "{key}")) for method, path in routes}

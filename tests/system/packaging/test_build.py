@@ -94,7 +94,7 @@ def test_install_copies_and_does_nothing_else(tmp_path):
 
 def test_the_documents_that_messages_name_are_installed(tmp_path):
     make("install-programs", f"PREFIX={tmp_path}")
-    named = {name for program in (tmp_path / "bin").iterdir() for name in re.findall(rb"docs/[\w-]+\.md", program.read_bytes())}
+    named = {name for program in (tmp_path / "bin").iterdir() for name in re.findall(rb"docs/[\w/-]+\.md", program.read_bytes())}
     assert named and [name for name in named if not (tmp_path / "share/doc/hive" / name.decode()).exists()] == []
 
 

@@ -23,7 +23,7 @@ from hosts import Network, needs_hosts
 from needs import need
 from processes import kill_processes_with
 
-PAGES = ["README.md", *sorted(os.path.relpath(path, ROOT) for path in glob.glob(f"{ROOT}/docs/*.md"))]
+PAGES = ["README.md", *sorted(os.path.relpath(path, ROOT) for path in glob.glob(f"{ROOT}/docs/**/*.md", recursive=True))]
 TUTORIAL = "docs/tutorial.md"
 NO_COMMANDS = {"dockerfile", "ini", "json", "text", "yaml"}  # other blocks
 

@@ -14,8 +14,9 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.a
 sys.path.insert(0, os.path.join(ROOT, "tests", "mutants"))
 from mutants import MUTANTS  # noqa: E402
 
-PAGES = [os.path.relpath(path, ROOT) for path in glob.glob(f"{ROOT}/*.md") + glob.glob(f"{ROOT}/docs/*.md")]
-RULES = "docs/raft-rules.md"
+PAGES = [os.path.relpath(path, ROOT)
+         for path in glob.glob(f"{ROOT}/*.md") + glob.glob(f"{ROOT}/docs/**/*.md", recursive=True)]
+RULES = "docs/internals/raft-rules.md"
 SOURCE = re.compile(r"`([\w./-]+\.(?:c|h|py|txt|lesson))(?::|`)")
 # Names of files in a page are relative to one of these.
 FOLDERS = ("", "hive", "hive/common", "hivetop", "launcher", "include", "tests", "tests/unit", "tests/system")
@@ -51,8 +52,18 @@ def test_links_lead_somewhere(page):
     assert not wrong, f"{page}: {', '.join(wrong)}"
 
 
-def test_the_readme_lists_every_page():
-    assert not [page for page in PAGES if page != "README.md" and f"]({page})" not in text_of("README.md")]
+def test_the_contents_list_every_page():
+    contents = "docs/README.md"
+    assert f"]({contents})" in text_of("README.md")
+    assert not [page for page in PAGES if page not in ("README.md", contents)
+                and f"]({os.path.relpath(page, 'docs')})" not in text_of(contents)]
+
+
+def test_pages_that_sources_name_exist():
+    sources = [path for folder in ("hive", "hivetop", "launcher", "include")
+               for path in glob.glob(f"{ROOT}/{folder}/**/*.[ch]", recursive=True)]
+    named = {name for path in sources for name in re.findall(r"docs/[\w/-]+\.md", text_of(path))}
+    assert named and not named - set(PAGES)
 
 
 def test_the_reference_has_the_exit_statuses_and_variables():
