@@ -103,7 +103,9 @@ static void add_motion(struct ring *ring, const struct view *view, int from)
     int64_t travel_ms = ring_travel_ms(model), shown_ms = model->now_ms - MOTION_LATE_MS;
     if (!queen)
         return;
-    node->has_timer = queen->timer_end_ms && hive_system_has(model_system(model), SYSTEM_SLOW_MOTION);
+    bool leads = model->nodes[from]->health.raft_state == HIVE_RAFT_LEADER; /* it has no election timeout */
+    node->has_timer =
+        queen->timer_end_ms && !leads && hive_system_has(model_system(model), SYSTEM_SLOW_MOTION);
     node->timer_ms = queen->timer_end_ms > model->now_ms ? queen->timer_end_ms - model->now_ms : 0;
     node->timer_share = (double)node->timer_ms / (TIMEOUT_MS * (model->slow ? model->slow : 1));
     for (size_t i = 0; travel_ms && i < queen->motion.count; i++) {

@@ -146,7 +146,7 @@ TEST(messages_travel_between_the_queens)
         answer(scene, i, "1", 1);
     struct raft_log_queen *leader = &raft_log.queens[0];
     leader->motion.messages = hive_calloc(5, sizeof *leader->motion.messages);
-    leader->timer_end_ms = scene->model.now_ms + 1000;
+    raft_log.queens[1].timer_end_ms = scene->model.now_ms + 1000;
     for (int i = 2; i <= 5; i++) {
         struct hive_sent_message *message = &leader->motion.messages[leader->motion.count++];
         fixture_address('q', i, message->to);
@@ -166,7 +166,10 @@ TEST(timers_are_frozen_with_the_picture_and_unknown_further_back)
     open_log(scene);
     press(scene, "v");
     answer(scene, 1, "1", 1);
-    raft_log.queens[0].timer_end_ms = scene->model.now_ms + 1000;
+    answer(scene, 2, "1", 1);
+    raft_log.queens[0].timer_end_ms = scene->model.now_ms + 1000; /* the leader's is its next heartbeat */
+    assert_null(strstr(screen_text(scene, 80, 24, false), "timeout"));
+    raft_log.queens[1].timer_end_ms = scene->model.now_ms + 1000;
     raft_log.drawn_ms = scene->model.now_ms;
     scene->ui.moment.is_frozen = true;
     scene->ui.moment.shown_ms = FIXTURE_UNIX_MS;
