@@ -1,4 +1,4 @@
-/* One notice is shown at a time: the most urgent. Marks are also named behind advice. */
+/* One notice is shown at a time: the most urgent. Marks, and the tip about a deposed leader, follow it. */
 #include "views/notice.h"
 
 #define KEPT_ROWS  5  /* for the first two lines, a heading, one row and the footer */
@@ -18,10 +18,20 @@ static bool write_status(const struct view *view, struct notice *notice)
            set(notice, view_event_styles[ui->status.level], ui->status.text);
 }
 
-static bool write_advice(const struct view *view, int columns, struct notice *notice)
+static void write_advice(const struct view *view, int columns, struct notice *notice)
 {
     const char *text = view_alert_overflow(view, columns);
-    return text && set(notice, STYLE_WARNING, text);
+    if (text)
+        set(notice, STYLE_WARNING, text);
+}
+
+/* The style applies if this is the first sentence. */
+static void add_sentence(struct notice *notice, enum style style, const char *text)
+{
+    if (notice->text[0])
+        format_append(notice->text, sizeof notice->text, ". %s", text);
+    else
+        set(notice, style, text);
 }
 
 static bool can_act(const struct view *view)
@@ -37,11 +47,7 @@ static bool write_marks(const struct view *view, struct notice *notice)
     size_t count = ui_marked(view->ui, view->model, marked);
     if (count == 0)
         return false;
-    if (notice->text[0])
-        format_append(notice->text, sizeof notice->text, ". ");
-    else
-        set(notice, STYLE_NORMAL, "");
-    format_append(notice->text, sizeof notice->text, "Actions apply to the marked nodes:");
+    add_sentence(notice, STYLE_NORMAL, "Actions apply to the marked nodes:");
     for (size_t i = 0; i < count; i++)
         format_append(notice->text, sizeof notice->text, " %s", marked[i]->name);
     const struct ui *ui = view->ui;
@@ -75,10 +81,12 @@ static void write_tip(const struct view *view, struct notice *notice)
     bool is_toy = view->diagnosis.severity == SEVERITY_WELL && view->summary.spare > 0 &&
                   !view->model->is_kept && view->summary.running == 0;
     bool can_select = ui->selection.panel != UI_PANEL_EVENTS && !ui->lists.is_filtered;
-    if (deposed && hive_system_has(model_system(view->model), SYSTEM_LOG_VIEW)) {
-        set(notice, STYLE_FOCUS, "Try it: press r to see the entries that ");
-        format_append(notice->text, sizeof notice->text, "%s could not commit.", deposed->name);
-    } else if (ui->has_tip && is_toy && can_select) {
+    if (deposed && ui_link_action(ui, view->model) == ACTION_HEAL &&
+        hive_system_has(model_system(view->model), SYSTEM_LOG_VIEW)) {
+        add_sentence(notice, STYLE_FOCUS, "Try it: r shows what ");
+        format_append(notice->text, sizeof notice->text, "%s could not commit, and X heals the links.",
+                      deposed->name);
+    } else if (ui->has_tip && is_toy && can_select && !notice->text[0]) {
         set(notice, STYLE_FOCUS,
             view->selected == leader
                 ? "Try it: press K to kill the leader, and watch the election."
@@ -89,9 +97,11 @@ static void write_tip(const struct view *view, struct notice *notice)
 void notice_make(const struct view *view, int columns, int rows, struct notice *notice)
 {
     *notice = (struct notice){0};
-    if (!write_status(view, notice) && rows >= ROOMY_ROWS && columns >= UI_PANELS_COLUMNS_MIN) {
-        bool has_advice = write_advice(view, columns, notice);
-        if (can_act(view) && !write_marks(view, notice) && !has_advice)
+    bool has_status = write_status(view, notice);
+    if (rows >= ROOMY_ROWS && columns >= UI_PANELS_COLUMNS_MIN) {
+        if (!has_status)
+            write_advice(view, columns, notice);
+        if (can_act(view) && (has_status || !write_marks(view, notice)))
             write_tip(view, notice);
     }
     if (!notice->text[0] || rows < 2)

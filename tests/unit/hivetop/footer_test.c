@@ -119,7 +119,17 @@ TEST(a_tip_leads_to_the_entries_of_a_deposed_leader)
     struct fixture_queen deposed = {.term = 2, .last = 19, .commit = 17, .applied = 17};
     assert_false(has_tip(scene));
     fixture_answer_queen(idle_model(scene, 3), 3, 3, 0, &deposed);
-    assert_shows(scene, "press r to see the entries that q3 could not commit");
+    assert_false(has_tip(scene)); /* without a cut, it follows the new leader in a moment */
+    fixture_answer_queen(idle_model(scene, 5), 3, 5, 0, &deposed);
+    struct hive_health *health = &fixture_node(&scene->model, "q3")->health;
+    health->faults = hive_calloc(1, sizeof *health->faults);
+    health->faults[health->fault_count++].cut = true;
+    fixture_address('q', 1, health->faults[0].to);
+    assert_shows(scene, "Try it: r shows what q3 could not commit, and X heals the links.");
+    fixture_fail(&scene->model, "q4", -ECONNREFUSED); /* the second line has no room for both causes */
+    assert_shows(scene, "q1 - q3 is cut. Try it: r shows");
+    ui_set_status(&scene->ui, &scene->model, EVENT_GOOD, "q3 cut off");
+    assert_shows(scene, "q3 cut off. Try it: r shows");
 }
 
 TEST(the_second_line_offers_no_key_that_an_overlay_would_take)
