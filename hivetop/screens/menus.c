@@ -327,6 +327,7 @@ unsigned menu_palette(const struct press *press)
 #define SCORE_ROW    4 /* right after the previous match */
 #define SCORE_WORD   3 /* at the beginning of a word ... */
 #define SCORE_FIRST  5 /* ... or of the text */
+#define SCORE_LAST   1 /* at its end: "light" is the theme, not the load */
 
 static bool begins_word(const char *text, const char *at)
 {
@@ -346,7 +347,8 @@ static int score_from(const char *pattern, const char *text, const char *from)
         if (!*at)
             return -1;
         score += SCORE_LETTER + (last && at == last + 1 ? SCORE_ROW : 0) +
-                 (begins_word(text, at) ? SCORE_WORD : 0) + (at == text ? SCORE_FIRST : 0);
+                 (begins_word(text, at) ? SCORE_WORD : 0) + (at == text ? SCORE_FIRST : 0) +
+                 (at[1] ? 0 : SCORE_LAST);
         last = at++;
     }
     return score;

@@ -348,6 +348,7 @@ TEST(the_palette_finds_commands_themes_and_nodes)
     expect_selected(scene, ":8082\r", "q3");
     assert_int_equal(press(scene, ":theme lig\r"), REACTION_THEME | REACTION_CONFIG);
     assert_string_equal(scene->ui.theme, "light");
+    assert_int_equal(press(scene, ":light\r"), REACTION_THEME | REACTION_CONFIG); /* not the light load */
     press(scene, ":q");
     for (int i = 0; i < 1000; i++)
         press_key(scene, KEYS_DOWN);
