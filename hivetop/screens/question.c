@@ -134,6 +134,7 @@ static void warn(const struct view *view, char *text, size_t bytes)
     const struct summary *summary = &view->summary;
     bool is_isolation = action->kind == ACTION_PARTITION && !strchr(action->node, ',');
     bool unseats = is_isolation || (action_is_on_process(action) && action->kind != ACTION_RESUME);
+    const struct node *node = model_node_named(view->model, action->node);
     text[0] = '\0';
     if (quorum_is_lost_by(view->model, action) && !action_is_on_process(action))
         snprintf(text, bytes, "No majority will be left: no %s reaches %d of %d",
@@ -145,6 +146,8 @@ static void warn(const struct view *view, char *text, size_t bytes)
     else if (summary->leader && action_names_node(action, summary->leader->name) && unseats)
         snprintf(text, bytes, "%.60s is the leader: the others will elect a new one",
                  action->is_on_several ? summary->leader->name : "It");
+    else if (summary->leader && is_isolation && node && node->condition == CONDITION_DOWN)
+        snprintf(text, bytes, "It is down; the leader is %.60s", summary->leader->name);
 }
 
 static const char *effect(const struct action *action)

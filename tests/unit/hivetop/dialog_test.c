@@ -236,9 +236,9 @@ TEST(marked_nodes_are_separated_from_all_others)
     for (size_t i = 0; i < scene->model.node_count; i++)
         scene->model.nodes[i]->health.can_fault = true;
     press(scene, "|");
-    assert_shows(scene, "Separate q1?");
+    assert_shows(scene, "Cut off q1?");
     press(scene, "\033  |");
-    assert_shows(scene, "Separate q1,q2?");
+    assert_shows(scene, "Cut off q1,q2?");
     assert_false(needs_name(scene)); /* three others are left */
     assert_int_equal(press(scene, "y"), REACTION_ACT);
     assert_int_equal(scene->ui.request.action.kind, ACTION_PARTITION);
@@ -246,6 +246,15 @@ TEST(marked_nodes_are_separated_from_all_others)
     press(scene, "k kk |");
     assert_true(needs_name(scene));
     assert_shows(scene, "no queen reaches 3 of 5");
+}
+
+/* After a kill, the dead queen is still selected. */
+TEST(cutting_off_a_dead_queen_names_the_leader)
+{
+    fixture_node(&scene->model, "q2")->health.can_fault = true;
+    fixture_fail(&scene->model, "q2", -ECONNREFUSED);
+    press(scene, "j|");
+    assert_shows(scene, "It is down; the leader is q1");
 }
 
 /* The second line offers X only if it heals, and not while it would cut the link between marked nodes. */

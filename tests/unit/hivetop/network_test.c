@@ -376,7 +376,7 @@ TEST(actions_are_sent_to_the_launcher)
          NULL,
          "/links",
          "{\"kind\":\"cut\",\"from\":\"q1,q2\",\"to\":\"others\"}",
-         "q1,q2 separated"},
+         "q1,q2 cut off"},
         {{.kind = ACTION_HEAL, .node = "q1", .other = "q2"},
          200,
          NULL,
