@@ -5,6 +5,7 @@
 #include <errno.h>
 
 #include "cli/progress.h"
+#include "cli/tasks/small_files.h"
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "project/transfer.h"
@@ -185,7 +186,8 @@ static int check_room(struct exchange *exchange, int64_t free_bytes, struct hive
         (double)needed / MIB, (double)free_bytes / MIB);
 }
 
-static int read_missing(struct exchange *exchange, const struct hive_buffer *body, struct hive_error *error)
+static int read_missing(struct exchange *exchange, const struct hive_buffer *body, bool *has_old_nodes,
+                        struct hive_error *error)
 {
     cJSON *json = hive_json_parse_object(body->data, body->size, error);
     const cJSON *missing = NULL, *number;
@@ -196,12 +198,14 @@ static int read_missing(struct exchange *exchange, const struct hive_buffer *bod
             exchange->is_wanted[number->valueint] = true;
     }
     hive_json_int(json, "free_bytes", 0, INT64_MAX, &free_bytes, NULL);
+    hive_json_bool(json, "has_old_drones", has_old_nodes, NULL);
     cJSON_Delete(json);
     pieces_drop_repeats(pieces_view(&exchange->project->index), exchange->is_wanted);
     return result ? result : check_room(exchange, free_bytes, error);
 }
 
-static enum hive_exit upload(const struct cli *cli, const struct project *project, struct hive_error *error)
+static enum hive_exit upload(const struct cli *cli, const struct project *project, bool *has_old_nodes,
+                             struct hive_error *error)
 {
     struct exchange exchange = {cli, project, true,
                                 .is_wanted = hive_calloc(project->count + 1, sizeof(bool))};
@@ -209,9 +213,10 @@ static enum hive_exit upload(const struct cli *cli, const struct project *projec
     enum hive_exit result = call_project(cli, project->id, &project->index, &answer, error);
     if (result == HIVE_EXIT_NOT_FOUND || strcmp(answer.problem.type, "too-old") == 0) {
         hive_error_set(error, 0, "a queen runs a version without projects: upgrade all queens first");
+        *has_old_nodes = true;
         result = HIVE_EXIT_FAILED;
     }
-    if (!result && read_missing(&exchange, &answer.body, error))
+    if (!result && read_missing(&exchange, &answer.body, has_old_nodes, error))
         result = HIVE_EXIT_FAILED;
     if (!result)
         result = run_exchange(&exchange, answer.from, error);
@@ -226,22 +231,32 @@ enum hive_exit cli_projects_send(const struct cli *cli, cJSON *request)
     cJSON *program = cli_projects_program_of(request);
     const char *id = cJSON_GetStringValue(hive_json_find(program, "project"));
     const struct project *project = id ? cli_projects_find(id) : NULL;
+    bool has_old_nodes = false;
     if (!project)
         return HIVE_EXIT_OK;
     enum hive_exit result = HIVE_EXIT_NOT_FOUND;
     for (int i = 0; i < UPLOADS && result == HIVE_EXIT_NOT_FOUND; i++)
-        result = upload(cli, project, &error);
+        result = upload(cli, project, &has_old_nodes, &error);
+    const cJSON *small = cli_projects_small_files(id);
+    if (has_old_nodes && small) {
+        if (!cli->quiet)
+            cli_fail(HIVE_EXIT_OK, "warning: modes, links and empty folders are not kept until all nodes are "
+                                   "upgraded");
+        small_files_set(program, small);
+        return HIVE_EXIT_OK;
+    }
     return result ? cli_fail(result, "cannot send the files: %s", error.message) : HIVE_EXIT_OK;
 }
 
-enum hive_exit cli_projects_send_text(const struct cli *cli, char *const *request)
+enum hive_exit cli_projects_send_text(const struct cli *cli, char **request)
 {
     if (!all_kept)
         return HIVE_EXIT_OK;
     cJSON *json = cJSON_Parse(*request);
     assert(json); /* this process has printed it */
     enum hive_exit result = cli_projects_send(cli, json);
-    cJSON_Delete(json);
+    free(*request);
+    *request = hive_json_print_and_delete(json);
     return result;
 }
 

@@ -19,11 +19,12 @@ const cJSON *cli_projects_small_files(const char *id);
 /* "exec" or "container" of a request; or NULL. */
 cJSON *cli_projects_program_of(cJSON *request);
 
-/* If the request for a task has a kept project, uploads what the cluster lacks of it. Errors are printed. */
+/* If the request for a task has a kept project, uploads what the cluster lacks of it. If a node is too old
+ * for projects, small files are put into the request instead. Errors are printed. */
 enum hive_exit cli_projects_send(const struct cli *cli, cJSON *request);
 
-/* The same for the text of a request. */
-enum hive_exit cli_projects_send_text(const struct cli *cli, char *const *request);
+/* The same for the text of a request, which may be freed and replaced. */
+enum hive_exit cli_projects_send_text(const struct cli *cli, char **request);
 
 /* Fetches the index and the listing of a project, which the caller finishes in every case. Returns 0 or a
  * negative errno, as the next one. */

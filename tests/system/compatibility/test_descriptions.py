@@ -48,8 +48,7 @@ def test_a_project_waits_for_new_queens_and_drones(start_cluster, tmp_path):
     queen, drone = cluster.await_leader(), start_drone(cluster)
     (tmp_path / "large").write_bytes(bytes(100000))
     command = ["run", "--connect", queen.address, "--copy", tmp_path / "large", "--", "test", "-s", "large"]
-    (tmp_path / "small").touch()
-    (tmp_path / "small").chmod(0o644)
+    (tmp_path / "small").touch(0o600)
 
     def mode_of_small():
         return verb(cluster, "run", "-w", "--copy", tmp_path / "small", "--", "stat", "-c%a", "small").stdout
@@ -69,7 +68,6 @@ def test_a_project_waits_for_new_queens_and_drones(start_cluster, tmp_path):
     assert mode_of_small() == b"644\n"
     upgrade(drone)
     cluster.await_task(task)
-    (tmp_path / "small").chmod(0o600)
     assert mode_of_small() == b"600\n"
 
 
