@@ -85,10 +85,16 @@ const char *env_file_port_references(const cJSON *references, const cJSON *varia
     return entry ? entry->valuestring : variable->valuestring;
 }
 
-bool env_file_seems_to_want_port(const char *value)
+const char *env_file_evident_ports(const char *value)
 {
+    static const char separators[] = ":=/?,; \t\n\"'()[]{}";
     const char *at = strstr(value, "$PORT_");
-    return at && (at == value || strchr(":= ", at[-1]));
+    for (const char *next = at; next; next = strstr(next + 1, "$PORT_")) {
+        bool begins_word = next == value || strchr(separators, next[-1]);
+        if (!begins_word || !strchr(separators, next[1 + name_bytes(next + 1)]))
+            return "";
+    }
+    return at ? at : "";
 }
 
 /* ---- expansion ---- */
@@ -98,12 +104,13 @@ static int expand(struct parser *parser, const char *at, const char *end, int de
 static void append_variable(struct parser *parser, const char *name)
 {
     const char *value = look_up(parser, name);
+    const char *references = value ? env_file_evident_ports(value) : "";
     const cJSON *earlier;
     cJSON_ArrayForEach(earlier, parser->file->variables) {
         if (value && earlier->valuestring == value)
-            hive_buffer_append_text(&parser->references,
-                                    env_file_port_references(parser->file->references, earlier));
+            references = env_file_port_references(parser->file->references, earlier);
     }
+    hive_buffer_append_text(&parser->references, references);
     if (value)
         hive_buffer_append_text(&parser->value, value);
     else
@@ -184,8 +191,9 @@ static void compare_value(const struct parser *parser)
     if (has_reference && parser->file->expansion == ENV_LITERAL_WITH_WARNING)
         warn(parser, "has a '$' that is passed as it is: to expand it, set 'env_file_expand: true' or "
                      "--env-file-expand; to keep it, use single quotes");
-    if (*line->start == '\'' && env_file_seems_to_want_port(line->value))
-        warn(parser, "has $PORT_ in single quotes, so new tasks get it as it is: for a port, remove them");
+    if (*line->start == '\'' && *env_file_evident_ports(line->value))
+        warn(parser, "has $PORT_NAME as a word of its own, so it is a port despite the quotes: remove them, "
+                     "or keep the text with \\$ in double quotes");
     if (has_other_escape)
         warn(parser, "has \\a, \\b, \\f, \\v or \\0, which are no escapes, unlike in Compose: write the "
                      "character itself, or \\\\ for a backslash");
@@ -267,6 +275,8 @@ static int add_variable(struct parser *parser)
     } else if (*line->start != '\'') {
         for (const char *at = line->start; at < line->end; at += 1 + is_escape(parser, at))
             note_port(parser, at);
+    } else {
+        hive_buffer_append_text(&parser->references, env_file_evident_ports(value));
     }
     if (!hive_is_utf8(value, strlen(value)))
         return REFUSE("the value of %.80s is not UTF-8: save the file as UTF-8", line->name);

@@ -27,7 +27,8 @@ int env_file_parse(const struct env_file *file, struct hive_buffer *content, str
 /* The entry of the variable in `references`; without one, its whole value. */
 const char *env_file_port_references(const cJSON *references, const cJSON *variable);
 
-/* True if the value has $PORT_NAME where an address or an option would have a port. */
-bool env_file_seems_to_want_port(const char *value);
+/* The references of a value in single quotes or from the shell. They count only if each is a word of its own,
+ * as in an address or an option, and unlike in a password. Returns a part of `value`, or "". */
+const char *env_file_evident_ports(const char *value);
 
 #endif

@@ -101,8 +101,8 @@ static int set_variable(struct reader *reader, const char *name, const char *wri
     if (written && refuse_substitution(reader, written))
         return -EINVAL;
     int result = draft_set_item(&reader->draft, field_find("env"), name, value, reader->error);
-    if (!written) /* what the shell has is complete, such as a password */
-        cJSON_AddStringToObject(reader->draft.references, name, "");
+    if (!written) /* it may be a password */
+        cJSON_AddStringToObject(reader->draft.references, name, env_file_evident_ports(value));
     return result;
 }
 

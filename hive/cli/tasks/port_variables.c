@@ -74,7 +74,7 @@ static bool is_wanted(const cJSON *port, const cJSON *stored, const cJSON *progr
             continue;
         if (exec_spec_takes_ports(hive_json_find(stored, WITHOUT_PORTS), variable->string) &&
             !exec_spec_takes_ports(hive_json_find(program, WITHOUT_PORTS), variable->string) &&
-            !env_file_seems_to_want_port(variable->valuestring))
+            !*env_file_evident_ports(variable->valuestring))
             return false;
         is_declared = true;
     }

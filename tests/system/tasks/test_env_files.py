@@ -67,13 +67,18 @@ def test_quotes_and_escapes_protect_a_port(start_cluster, tmp_path):
     assert not result.stderr and not {"PORT_7y", "PORT_8"} & found.keys()
 
 
-def test_a_port_in_single_quotes_gets_a_warning_and_counts_once_they_are_gone(start_cluster, tmp_path):
+def test_a_port_that_is_a_word_of_its_own_counts_in_single_quotes_and_from_the_shell(start_cluster, tmp_path):
     cluster = start_cluster(queens=1)
-    (tmp_path / "a.yaml").write_text("name: a\nservices: {a: {command: a, env_file: a.env}}")
-    (tmp_path / "a.env").write_text("PORT='$PORT_http'")
-    assert b"a.env:1: PORT has $PORT_ in single quotes" in verb(cluster, "apply", tmp_path / "a.yaml").stderr
-    (tmp_path / "a.env").write_text("PORT=$PORT_http")
-    assert b'+ ports: ["http"]' in verb(cluster, "apply", tmp_path / "a.yaml").stdout
+    cluster.await_drones(start_drone(cluster))
+    (tmp_path / "a.yaml").write_text("name: a\njobs: {a: {command: env, env_file: a.env, env_file_expand: true, environment: [D, E]}}")
+    (tmp_path / "a.env").write_text("A='$PORT_http'\nB='http://a:$PORT_http/b'\nC='pg://me:$PORT_7y@db'\nF=${D}\nG=${E}\n")
+    environment = {**cluster.environment, "D": ":$PORT_admin", "E": "x$PORT_http"}
+    result = hive("apply", "--wait", "--connect", cluster.queens[0].address, tmp_path / "a.yaml", environment=environment)
+    assert result.returncode == 0 and b"a.env:1: A has $PORT_NAME as a word" in result.stderr
+    found = dict(line.partition("=")[::2] for line in verb(cluster, "logs", "a").stdout.decode().splitlines())
+    http, admin = found["PORT_http"], found["PORT_admin"]
+    assert [found[name] for name in "ABCDEFG"] == [http, f"http://a:{http}/b", "pg://me:$PORT_7y@db", f":{admin}",
+                                                   "x$PORT_http", f":{admin}", "x$PORT_http"]
 
 
 def test_a_comment_with_a_semicolon_gets_a_warning(read):
