@@ -11,15 +11,20 @@
 struct ignore_rule {
     char *pattern;
     size_t folder_bytes;
-    enum ignore_verdict verdict;
     /* An anchored pattern is for the whole path, another one for its last part. */
-    bool is_for_folders, is_anchored;
+    bool is_exception, is_for_folders, is_anchored;
+    bool is_unlike_git;
 };
 
 static void add_rule(struct ignore *ignore, const char *line, const char *end, size_t folder_bytes,
-                     enum ignore_verdict verdict)
+                     bool is_unlike_git)
 {
-    struct ignore_rule rule = {.folder_bytes = folder_bytes, .verdict = verdict};
+    struct ignore_rule rule = {.folder_bytes = folder_bytes, .is_unlike_git = is_unlike_git};
+    if (*line == '#')
+        return;
+    rule.is_exception = *line == '!';
+    line += rule.is_exception;
+    line += is_unlike_git && strncmp(line, "./", 2) == 0;
     rule.is_for_folders = end > line && end[-1] == '/';
     end -= rule.is_for_folders;
     if (line >= end)
@@ -40,16 +45,12 @@ static void add_line(struct ignore *ignore, const char *line, size_t folder_byte
         at += *at == '\\' && at[1];
         end = at + 1;
     }
+    add_rule(ignore, line, end, folder_bytes, false);
     const char *meant = line + strspn(line, " \t"), *meant_end = end;
-    meant += strncmp(meant, "./", 2) == 0;
-    while (meant_end > meant && meant_end[-1] == '\t')
+    while (meant_end > meant + 1 && strchr(" \t", meant_end[-1]) && meant_end[-2] != '\\')
         meant_end--;
-    if (meant != line || meant_end != end)
-        add_rule(ignore, meant, meant_end, folder_bytes, IGNORE_NEARLY);
-    if (*line == '!')
-        add_rule(ignore, line + 1, end, folder_bytes, IGNORE_NO);
-    else if (*line != '#')
-        add_rule(ignore, line, end, folder_bytes, IGNORE_YES);
+    if (meant != line || meant_end != end || strncmp(line + (*line == '!'), "./", 2) == 0)
+        add_rule(ignore, meant, meant_end, folder_bytes, true);
 }
 
 void ignore_add(struct ignore *ignore, const char *text, size_t bytes, size_t folder_bytes)
@@ -156,19 +157,16 @@ static bool path_matches(const char *pattern, const char *path)
     return !at[strspn(at, "*")];
 }
 
-enum ignore_verdict ignore_judge(const struct ignore *ignore, const char *path, bool is_folder)
+bool ignore_matches(const struct ignore *ignore, const char *path, bool is_folder, bool as_git)
 {
     const char *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path;
-    enum ignore_verdict otherwise = IGNORE_NO;
     for (size_t i = ignore->count; i-- > 0;) {
         const struct ignore_rule *rule = &ignore->rules[i];
         assert(path + rule->folder_bytes <= name);
-        if ((rule->is_for_folders && !is_folder) ||
-            !path_matches(rule->pattern, rule->is_anchored ? path + rule->folder_bytes : name))
+        if ((rule->is_for_folders && !is_folder) || (rule->is_unlike_git && as_git))
             continue;
-        if (rule->verdict != IGNORE_NEARLY)
-            return rule->verdict == IGNORE_YES ? IGNORE_YES : otherwise;
-        otherwise = IGNORE_NEARLY;
+        if (path_matches(rule->pattern, rule->is_anchored ? path + rule->folder_bytes : name))
+            return !rule->is_exception;
     }
-    return otherwise;
+    return false;
 }

@@ -1,4 +1,5 @@
-/* The rules of .hiveignore files, which mean what the same bytes mean to git: see gitignore(5). */
+/* The rules of .hiveignore files: see gitignore(5). Git takes blanks before a line, a tab after it and a
+ * leading "./" as parts of a name. Such a line also matches without them, since it may be for a secret. */
 #ifndef PROJECT_IGNORE_H
 #define PROJECT_IGNORE_H
 
@@ -20,10 +21,7 @@ void ignore_add(struct ignore *ignore, const char *text, size_t bytes, size_t fo
 /* Keeps only the first `count` rules. With 0, everything is freed. */
 void ignore_truncate(struct ignore *ignore, size_t count);
 
-/* IGNORE_NEARLY: the path is not left out, but would be without blanks around a rule, or "./" before it. */
-enum ignore_verdict { IGNORE_NO, IGNORE_NEARLY, IGNORE_YES };
-
 /* The last rule that matches decides. The path must be below the folders of all rules. */
-enum ignore_verdict ignore_judge(const struct ignore *ignore, const char *path, bool is_folder);
+bool ignore_matches(const struct ignore *ignore, const char *path, bool is_folder, bool as_git);
 
 #endif

@@ -129,7 +129,7 @@ static bool can_copy(const struct scan *scan, const FTSENT *link)
     bool is_above = !target || !root || !target[1] || listing_is_below(root, target, strlen(target));
     free(root);
     free(target);
-    return !is_above && ignore_judge(&scan->ignore, link->fts_path, true) != IGNORE_YES;
+    return !is_above && !ignore_matches(&scan->ignore, link->fts_path, true, false);
 }
 
 static bool must_follow(const struct scan *scan, const FTSENT *link)
@@ -190,14 +190,14 @@ static int visit(struct scan *scan, FTS *tree, FTSENT *found)
         return fail(scan, found->fts_path, found->fts_errno);
     int result = is_folder && !found->fts_level ? read_rules_above(scan) : 0;
     found->fts_number = (long)scan->ignore.count;
-    enum ignore_verdict verdict =
-        found->fts_level ? ignore_judge(&scan->ignore, found->fts_path, is_folder) : IGNORE_NO;
-    if (verdict == IGNORE_YES || (found->fts_level && strcmp(found->fts_name, ".git") == 0)) {
+    bool is_ignored = found->fts_level && ignore_matches(&scan->ignore, found->fts_path, is_folder, false);
+    if (is_ignored && !scan->request->unlike_git &&
+        !ignore_matches(&scan->ignore, found->fts_path, is_folder, true))
+        scan->request->unlike_git = hive_strdup(found->fts_path);
+    if (is_ignored || (found->fts_level && strcmp(found->fts_name, ".git") == 0)) {
         fts_set(tree, found, FTS_SKIP);
         return 0;
     }
-    if (verdict == IGNORE_NEARLY && !scan->request->nearly_ignored)
-        scan->request->nearly_ignored = hive_strdup(found->fts_path);
     bool is_in_shared = found->fts_level && (found->fts_parent->fts_statp->st_mode & S_IWOTH);
     if (is_in_shared && hive_file_check_owner(found->fts_path, scan->error) == -EPERM)
         return -EPERM;

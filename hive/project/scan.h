@@ -22,9 +22,9 @@ struct scan_request {
     const struct scan_source *sources;
     size_t count;
     bool copies_absolute_links;
-    /* Results: there is a .hiveignore; the first path with IGNORE_NEARLY, which the caller frees. */
+    /* Results: there is a .hiveignore; the first path that git would not leave out, which the caller frees. */
     bool is_marked;
-    char *nearly_ignored;
+    char *unlike_git;
 };
 
 /* Appends the source with this number, and all that is below it. Returns 0 or a negative errno. */

@@ -47,7 +47,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (pieces_check_index(bytes, id, NULL) == 0 && fsm_index_count(bytes))
         pieces_expand(bytes, 0, bytes, NULL, NULL);
     ignore_add(&ignore, text, size, 0);
-    ignore_judge(&ignore, "a/a/b/a.c", size % 2);
+    ignore_matches(&ignore, "a/a/b/a.c", size % 2, false);
     ignore_truncate(&ignore, 0);
     free(text);
     return 0;

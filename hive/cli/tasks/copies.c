@@ -126,10 +126,20 @@ static int scan_sources(struct scan_request *request, struct listing *listing, s
     return 0;
 }
 
-static const char *find_absolute_link(const struct listing *listing)
+static bool is_absolute(const struct project_entry *link)
+{
+    return link->type == ENTRY_LINK && *link->target == '/';
+}
+
+static bool is_copied(const struct project_entry *link)
+{
+    return link->type != ENTRY_LINK;
+}
+
+static const char *find_link(const struct listing *listing, bool (*is_wanted)(const struct project_entry *))
 {
     for (size_t i = 0; i < listing->count; i++)
-        if (listing->entries[i].type == ENTRY_LINK && *listing->entries[i].target == '/')
+        if (listing->entries[i].target && is_wanted(&listing->entries[i]))
             return listing->entries[i].path;
     return NULL;
 }
@@ -147,13 +157,17 @@ static int add_sources(const struct cli *cli, cJSON *program, struct scan_reques
         result = listing_settle(&loaded.listing, error);
     if (request->is_marked)
         small = NULL;
-    if (request->nearly_ignored && may_warn)
+    if (request->unlike_git && may_warn)
         cli_fail(HIVE_EXIT_OK,
-                 "warning: %s is sent: as in git, a line of " IGNORE_FILE
-                 " does not match it if that is indented, ends with a tab or begins with ./",
-                 request->nearly_ignored);
+                 "warning: %s is left out, unlike in git: its line in " IGNORE_FILE
+                 " is indented, ends with a tab or begins with ./",
+                 request->unlike_git);
+    const char *copied = find_link(&loaded.listing, is_copied);
+    if (copied && may_warn && !request->copies_absolute_links)
+        cli_fail(HIVE_EXIT_OK, "the link %s leads out of the sent files, so its target is sent", copied);
     /* Released versions send such a link as a copy, and programs rely on that. */
-    const char *link = small && !request->copies_absolute_links ? find_absolute_link(&loaded.listing) : NULL;
+    const char *link =
+        small && !request->copies_absolute_links ? find_link(&loaded.listing, is_absolute) : NULL;
     if (!result && link) {
         if (may_warn)
             cli_fail(
@@ -190,7 +204,7 @@ static int add_entries(const struct cli *cli, cJSON *program, const char *base,
     for (size_t i = 0; i < entries->count; i++)
         scan_source_finish(&sources[i]);
     free(sources);
-    free(request.nearly_ignored);
+    free(request.unlike_git);
     cJSON_Delete(small);
     return result;
 }

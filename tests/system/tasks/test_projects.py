@@ -106,6 +106,7 @@ def test_patterns_mean_what_they_mean_to_git(start):
                  "***", "[^/]*", "[b-a]", "[[:lower:]]", "[a", "", " a", "a ", "a\t", "a\r\r", "a\\ ", "."]
         rules = [chance.choice(["", "", "/", "!"]) + "/".join(chance.choices(parts, k=chance.randint(1, 3))) + chance.choice(["", "", "/"])
                  for _ in range(3)]
+        rules = [rule for rule in rules if not re.search(r"^ |^!?\./|\t$", rule)]  # see the next test
         write(f"{case}/.hiveignore", chance.choice(["\n", "\r\n"]).join([*rules, ""]))
     subprocess.run(["git", "init", "-q"], check=True)
     wanted = subprocess.check_output(["git", "ls-files", "--others", "--exclude-per-directory=.hiveignore"]).split()
@@ -113,14 +114,18 @@ def test_patterns_mean_what_they_mean_to_git(start):
     assert set(shell(start(), "find . -type f -printf '%P '", "--copy=.").split()) == set(wanted)
 
 
-def test_a_line_that_git_reads_differently_than_it_looks_is_reported(start):
+def test_a_line_that_git_overlooks_still_counts_and_is_reported(start):
     cluster = start()
     write("secret")
-    for rules, is_sent in ((" secret\n", True), ("./secret\n", True), ("secret\t\n", True),
-                           ("secret\r\n".encode("utf-16"), False), ("a\rsecret\r", False)):
+    for rules, is_sent, is_reported in (
+        (" secret\n", False, True), ("./secret\n", False, True), ("secret \t\n", False, True),
+        ("s*\n  !secret\n", True, False), ("s*\n!./secret\n", True, False), ("secret\n ./secret\n", False, False),
+        ("secret\r\n".encode("utf-16"), False, False), ("a\rsecret\r", False, False),
+    ):
         write(".hiveignore", rules)
         result = verb(cluster, "run", "-w", "--copy=.", "ls")
-        assert (b"secret" in result.stdout, b"warning: ./secret is sent" in result.stderr) == (is_sent, is_sent), rules
+        assert result.returncode == 0
+        assert (b"secret" in result.stdout, b"./secret is left out" in result.stderr) == (is_sent, is_reported), rules
 
 
 def test_an_edit_sends_little_and_a_rollback_needs_no_client(start):
@@ -219,7 +224,9 @@ def test_a_relative_link_that_leads_outside_is_sent_as_a_copy_at_every_size(star
     for name, target in links.items():
         os.symlink(target, name)
     script = "cd app; stat -c '%a %F' key; test -d logs && find . -type l | sort; cat outer a folder/b folder/d"
-    assert shell(start(), script, "--copy=app", "--copy=lib") == b"600 regular empty file\n./a\n./folder/d\n../outerlib/aunsent/bunsent/deep/c"
+    result = verb(start(), "run", "-w", "--copy=app", "--copy=lib", "--", "sh", "-c", script)
+    assert result.stdout == b"600 regular empty file\n./a\n./folder/d\n../outerlib/aunsent/bunsent/deep/c"
+    assert b"the link app/folder leads out" in result.stderr
 
 
 def test_links_that_cannot_be_copied_stay_links(start):
