@@ -7,6 +7,7 @@ from cluster import HIVE, await_
 from data_apps import MIGRATION, WAIT, application, await_starts, await_waiting, do, listing, run_alone, starts, store_of
 from programs import start_drone, verb
 from releases import V1_1, each_release
+from terminal import run_hivetop
 
 pytestmark = [pytest.mark.slow, pytest.mark.xdist_group("releases")]
 
@@ -105,6 +106,7 @@ def test_releasing_all_tasks_is_enough_once_the_drones_are_back(start_cluster, t
     cluster.await_drones(start_drone(cluster, "--name", "first"))
     assert "'hive data confirm'" in do(cluster, "tasks", "release", "--all")
     assert "'hive data confirm', or for second" in do(cluster, "status")
+    await_(lambda: b"'hive data confirm'" in run_hivetop("--json", cluster.queens[0].address).stdout, "hivetop names the step")
     do(cluster, "apply", application(cluster, "shop"))
     await_waiting(cluster, "hive data confirm")
     if ending == "return":
