@@ -117,11 +117,40 @@ static bool leads_inside(const struct scan *scan, const FTSENT *link, const char
     return is_inside && is_filled;
 }
 
-/* A link stays one if it dangles here, too, or if the copy would have to contain itself. */
+/* True if the rules leave out what a path leads to, under its real name. */
+static bool leads_to_ignored(const struct scan *scan, const char *path, bool is_folder)
+{
+    struct scan other = {.request = scan->request};
+    char *written = hive_format("%.*s/.", (int)scan->source->base_bytes, scan->source->root);
+    char *base = realpath(scan->source->base_bytes ? written : ".", NULL), *real = realpath(path, NULL);
+    bool is_ignored = false, is_below = base && real && listing_is_below(real, base, strlen(base));
+    for (char *slash = is_below ? real + strlen(base) : NULL; slash && !is_ignored;) {
+        int result = read_rules(&other, real, (size_t)(slash - real));
+        slash = strchr(slash + 1, '/');
+        char *part = hive_memdup(real, slash ? (size_t)(slash - real) : strlen(real));
+        is_ignored = result || ignore_matches(&other.ignore, part, slash || is_folder, false);
+        free(part);
+    }
+    ignore_truncate(&other.ignore, 0);
+    free(real);
+    free(base);
+    free(written);
+    return is_ignored;
+}
+
+static bool is_behind_link(const FTSENT *found)
+{
+    for (; found->fts_level > 0; found = found->fts_parent)
+        if (found->fts_pointer)
+            return true;
+    return false;
+}
+
+/* A link stays one if its target is missing or left out, or if the copy would have to contain itself. */
 static bool can_copy(const struct scan *scan, const FTSENT *link)
 {
     struct stat status;
-    if (stat(link->fts_path, &status) < 0)
+    if (stat(link->fts_path, &status) < 0 || leads_to_ignored(scan, link->fts_path, S_ISDIR(status.st_mode)))
         return false;
     if (!S_ISDIR(status.st_mode))
         return S_ISREG(status.st_mode);
@@ -194,6 +223,8 @@ static int visit(struct scan *scan, FTS *tree, FTSENT *found)
     if (is_ignored && !scan->request->unlike_git &&
         !ignore_matches(&scan->ignore, found->fts_path, is_folder, true))
         scan->request->unlike_git = hive_strdup(found->fts_path);
+    if (!is_ignored && found->fts_info != FTS_SL && is_behind_link(found))
+        is_ignored = leads_to_ignored(scan, found->fts_path, is_folder);
     if (is_ignored || (found->fts_level && strcmp(found->fts_name, ".git") == 0)) {
         fts_set(tree, found, FTS_SKIP);
         return 0;

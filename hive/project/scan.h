@@ -22,7 +22,7 @@ struct scan_request {
     const struct scan_source *sources;
     size_t count;
     bool copies_absolute_links;
-    /* Results: there is a .hiveignore; the first path that git would not leave out, which the caller frees. */
+    /* Results: there is a .hiveignore; the first path left out unlike in git, which the caller frees. */
     bool is_marked;
     char *unlike_git;
 };

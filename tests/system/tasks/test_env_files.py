@@ -63,7 +63,7 @@ def test_quotes_and_escapes_protect_a_port(start_cluster, tmp_path):
     found = dict(line.partition("=")[::2] for line in result.stdout.decode().splitlines())
     port = found["PORT_http"]
     assert [found[name] for name in "ABCDEFGH"] == ["x$PORT_http", "x$PORT_http", port, "x$PORT_7y", "$PORT_httpx$PORT_http",
-                                                   f"{port}:x$PORT_7y", found["HIVE_DATA"], "$PORT_http$PORT_8"]
+                                                    f"{port}:x$PORT_7y", found["HIVE_DATA"], "$PORT_http$PORT_8"]
     assert not result.stderr and not {"PORT_7y", "PORT_8"} & found.keys()
 
 

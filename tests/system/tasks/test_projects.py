@@ -229,6 +229,16 @@ def test_a_relative_link_that_leads_outside_is_sent_as_a_copy_at_every_size(star
     assert b"the link app/folder leads out" in result.stderr
 
 
+def test_what_is_left_out_is_not_sent_through_a_link(start):
+    for name in ".env", "lib/shared/code", "lib/shared/token", "lib/shared/key", "app/code":
+        write(name)
+    write(".hiveignore", "/.env\n/lib/shared/token\n")
+    write("lib/.hiveignore", "key\n")
+    os.symlink("../.env", "app/env")
+    os.symlink("../lib/shared", "app/shared")
+    assert shell(start(), "find app -type f | sort", "--copy=app") == b"app/code\napp/shared/code\n"
+
+
 def test_links_that_cannot_be_copied_stay_links(start):
     write("../outer", "text")
     for name, target in {"up": "..", "dangling": "../nothing", "absolute": os.path.abspath("../outer")}.items():
