@@ -7,7 +7,7 @@ import re
 import subprocess
 
 import pytest
-from cluster import ROOT, await_
+from cluster import ROOT, SLOWNESS, await_
 from launched import LAUNCHER
 from needs import need, path_of
 from replicas import Replicas
@@ -65,7 +65,7 @@ def test_one_command_checks_the_lab_and_changes_no_file(state, lab, year, folder
         lab = lab.with_name("labs")
     write_lab(lab, year)
     before = contents(lab)
-    result = check(state, lab / folder, ".", "--only=answers,cas,isolated-write", "--jobs=2", "--json")
+    result = check(state, lab / folder, ".", "--only=answers,cas,isolated-write", "--jobs=2", "--json", f"--timeout={4 * SLOWNESS}s")
     assert result.returncode == 7, result
     report = json.loads(result.stdout)
     assert [found["result"] for found in report["scenarios"]] == ["passed", "passed", "broken"] and not report["warnings"], result
