@@ -246,7 +246,7 @@ static void the_only_running_cluster_is_found(void **state)
     struct hive_cluster_file cluster_file;
     struct hive_process reused = this_process();
     reused.started_at++; /* another process had this pid */
-    check_error(hive_cluster_file_find_running(NULL, &cluster_file, &error), -ENOENT, "launcher --queens");
+    check_error(hive_cluster_file_find_running(NULL, &cluster_file, &error), -ENOENT, "launcher --top");
     save_cluster("killed", ended_process(), NULL);
     save_cluster("reused", reused, NULL);
     write_file("damaged", "cluster.json", "{");
