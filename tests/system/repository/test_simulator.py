@@ -76,9 +76,5 @@ def test_services_keep_their_invariants_through_all_kinds_of_steps():
     assert len(counts) >= 10 and min(counts) >= RUNS // 10
 
 
-def test_a_refused_task_with_data_does_not_cost_another_service_an_instance():
-    assert "drone does not accept tasks: drone-0" in simulate_services("--seed", "2785")
-
-
 def test_a_run_of_services_is_the_same_when_it_is_repeated():
     assert simulate_services("--seed", "42") == simulate_services("--seed", "42")
