@@ -22,6 +22,7 @@
 #define QUIET_STEPS 5
 #define CONNECT_MS  1500 /* includes one retransmission */
 #define WAIT_MS     10000
+#define IDLE_MS     30000
 #define STOP_MS     1000
 #define CONNECTIONS 16384
 /* A connection has two descriptors, and all of them get a quarter of the limit. */
@@ -166,8 +167,11 @@ static struct port *find_or_add(struct published *published, const char *cluster
     snprintf(port->cluster, sizeof port->cluster, "%s", cluster);
     snprintf(port->listen, sizeof port->listen, "%s", listen);
     shared_port_init(&port->shared, cluster, listen);
-    port->relay = relay_create(&(struct relay_config){
-        .loop = &published->loop, .connect_ms = CONNECT_MS, .wait_ms = WAIT_MS, .room = &published->room});
+    port->relay = relay_create(&(struct relay_config){.loop = &published->loop,
+                                                      .connect_ms = CONNECT_MS,
+                                                      .wait_ms = WAIT_MS,
+                                                      .idle_ms = IDLE_MS,
+                                                      .room = &published->room});
     port->next = published->ports;
     published->ports = port;
     return port;

@@ -374,11 +374,11 @@ bool relay_probe(struct relay *relay)
     TAILQ_FOREACH(target, &relay->targets, link) {
         if (target->is_probed && now_ms - target->probed_ms >= relay->config.connect_ms)
             end_probe(target, false);
-        if (!target->is_listed || target->is_backup || target->reach == REACHED)
+        if (!target->is_listed || target->is_backup)
             continue;
-        is_all_reached &= target->reach == UNTRIED;
-        bool is_due =
-            !target->is_probed && !target->is_resolving && now_ms - target->probed_ms >= PROBE_PAUSE_MS;
+        is_all_reached &= target->reach != UNREACHED;
+        uint64_t pause_ms = target->reach == REACHED ? relay->config.idle_ms : PROBE_PAUSE_MS;
+        bool is_due = !target->is_probed && !target->is_resolving && now_ms - target->probed_ms >= pause_ms;
         if (is_due && (!next || target->probed_ms < next->probed_ms))
             next = target;
     }
@@ -479,6 +479,7 @@ static void on_connected(uv_connect_t *request, int status)
     uv_timer_stop(&connection->timer);
     connection->target->failed_ms = 0;
     connection->target->reach = REACHED;
+    connection->target->probed_ms = uv_now(connection->timer.loop);
     connection->relay->is_failing = false;
     uv_tcp_nodelay(&connection->server, true);
     uv_tcp_keepalive(&connection->server, true, KEEPALIVE_S);

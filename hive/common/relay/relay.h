@@ -16,6 +16,8 @@ struct relay_config {
     uv_loop_t *loop;
     /* How long one target may take to accept, and how long a client waits for any target; > 0. */
     uint64_t connect_ms, wait_ms;
+    /* A target is probed again if nothing has connected to it for this time. */
+    uint64_t idle_ms;
     /* How many more connections may be open; others are reset. Relays of one loop can share the counter,
      * which must outlive the loop. */
     size_t *room;
@@ -48,7 +50,7 @@ bool relay_has_connections(const struct relay *relay);
 const char *relay_failing_target(const struct relay *relay);
 
 /* Call it several times a second. Tries each target until it has accepted a connection, and again after a
- * failure. False while one that is no backup has failed. */
+ * failure or `idle_ms`. False while one that is no backup has failed. */
 bool relay_probe(struct relay *relay);
 
 /* Reads "PORT", which means loopback, or "IP:PORT", and writes the one spelling of it. 0 or -EINVAL. */

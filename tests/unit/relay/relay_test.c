@@ -22,6 +22,7 @@ struct fixture {
     uv_loop_t loop;
     struct relay *relay;
     size_t room;
+    uint64_t idle_ms; /* 0: long */
     /* They refuse connections until they listen. */
     struct endpoint front, first, backup;
 };
@@ -44,8 +45,11 @@ static void start(struct fixture *f, uint64_t connect_ms, uint64_t wait_ms)
     signal(SIGPIPE, SIG_IGN);
     uv_loop_init(&f->loop);
     f->room = ROOM;
-    f->relay = relay_create(&(struct relay_config){
-        .loop = &f->loop, .connect_ms = connect_ms, .wait_ms = wait_ms, .room = &f->room});
+    f->relay = relay_create(&(struct relay_config){.loop = &f->loop,
+                                                   .connect_ms = connect_ms,
+                                                   .wait_ms = wait_ms,
+                                                   .idle_ms = f->idle_ms ? f->idle_ms : LONG_MS,
+                                                   .room = &f->room});
     bind_endpoint(&f->front, "127.0.0.1");
     bind_endpoint(&f->first, "127.0.0.1");
     bind_endpoint(&f->backup, "localhost");
@@ -144,6 +148,18 @@ TEST(a_probe_finds_a_target_that_refuses_and_is_not_seen_by_one_that_listens)
     assert_false(listen(f->first.socket, 8));
     probe_until(f, true); /* the backup still refuses */
     assert_int_equal(poll(&(struct pollfd){.fd = f->first.socket, .events = POLLIN}, 1, 0), 0);
+    finish(f);
+}
+
+TEST(a_probe_finds_an_idle_target_that_no_longer_listens)
+{
+    struct fixture *f = &(struct fixture){.idle_ms = 10};
+    start(f, LONG_MS, LONG_MS);
+    probe_until(f, false);
+    assert_false(listen(f->first.socket, 8));
+    probe_until(f, true);
+    assert_false(shutdown(f->first.socket, SHUT_RDWR));
+    probe_until(f, false);
     finish(f);
 }
 
