@@ -37,7 +37,8 @@ const struct shortfall_terms shortfall_terms[SHORTFALL_KINDS] = {
     [SHORTFALL_RUN_FAILED]  = {"run-failed",  "tasks-run-failed",  "has failed in its last run"},
     [SHORTFALL_JOB_FAILED]  = {"failed",      "tasks-job-failed",  "has failed, so its application is incomplete"},
     [SHORTFALL_FAILING]     = {"failing",     "tasks-failing",     "does not stay up"},
-    [SHORTFALL_HELD]        = {"held",        "tasks-held",        "waits for 'hive tasks release --all'"},
+    [SHORTFALL_HELD]        = {"held",        "tasks-held",        "is held until 'hive restore', or "
+                               "'hive tasks release --all'"},
 };
 /* clang-format on */
 

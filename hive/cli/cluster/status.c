@@ -366,9 +366,11 @@ int cli_status(const struct hive_command *command, int argc, char **argv)
         if (leader && *leader->report.shortfall && !leader->health.tasks.held)
             print_shortfall(leader->report.shortfall_detail);
         if (leader && leader->health.tasks.held)
-            printf("\nTasks held after a restore, because the original cluster may have run them already: "
-                   "%lld. 'hive tasks' lists them, and 'hive tasks release --all' lets them begin.\n",
-                   (long long)leader->health.tasks.held);
+            printf(
+                "\nTasks held after a restore, because the original cluster may have run them already: "
+                "%lld. 'hive restore FOLDER' puts the data back and lets them begin; after a restore from a "
+                "snapshot alone, 'hive tasks release --all' does.\n",
+                (long long)leader->health.tasks.held);
         exit_status = leader ? HIVE_EXIT_OK : fail_without_leader(&status);
     }
     survey_finish(&status);
