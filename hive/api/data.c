@@ -36,6 +36,8 @@ static cJSON *describe_folder(const struct fsm *fsm, const struct fsm_data *data
     cJSON_AddStringToObject(json, "drone_hostname",
                             fsm_drone_hostname(fsm, drone ? drone->address : data->drone));
     cJSON_AddNumberToObject(json, "generation", (double)data->issued);
+    if (copy)
+        cJSON_AddNumberToObject(json, "copy_generation", (double)copy->generation);
     cJSON_AddStringToObject(json, "condition", data_condition_names[condition]);
     cJSON_AddItemToObject(json, "bytes",
                           copy && copy->has_bytes ? cJSON_CreateNumber((double)copy->bytes)

@@ -49,7 +49,7 @@ const struct api_document api_documents[] = {
     {"LostDrone", .fields = "address text, name text, hostname? text, lost_at_ms int"},
     {"DroneHealth", .fields = NODE "queen text|null, cluster? text, capacity int, allow Allowed, warnings "
                                    "[Warning], running int, done int, failed int, "
-                                   "tasks [RunningTask]"},
+                                   "tasks [RunningTask], hostname? text"},
     {"LogHealth", .fields = "first int, last int, commit int, applied int, snapshot int, last_term int, "
                             "group? text, digests [Digest]"},
     {"Usage", .fields = "cpu_percent? number, memory_bytes? int, data_bytes? int, sync_us? int, "
@@ -98,7 +98,7 @@ const struct api_document api_documents[] = {
     {"NewDrone", .fields = "address text, name? text, capacity? int, version? text, hostname? text"},
     {"Registered", .fields = "result text, name text, queen text, cluster? text, term? int, renew_ms? int, "
                              "lost_ms? int, pass_digest? text, second_pass_digest? text, restored? flag, "
-                             "queens? [text]"},
+                             "queens? [text], hostname? text"},
     {"Drone",
      .fields =
          "address text, name text, hostname text, version text, state DroneState, last_seen_ms int, "
@@ -131,10 +131,11 @@ const struct api_document api_documents[] = {
                   "exec? task_exec, container? task_container, sealed? text"},
     {"Data", .fields = "name text, application text|null, directory text, drone text, drone_name text, "
                        "drone_hostname text, task text|null, deleting flag, generation int, condition text, "
-                       "bytes int|null, busy flag, "
+                       "copy_generation? int, bytes int|null, busy flag, "
                        "on_hold flag, stranded? flag, created_index int, inherited? flag"},
     {"OtherCopy", .fields = "name text, application text|null, directory text, drone text, drone_name text, "
-                            "drone_hostname text, generation int, condition text, bytes int|null"},
+                            "drone_hostname text, generation int, copy_generation? int, condition text, "
+                            "bytes int|null"},
     {"DataPage", .fields = "directories [Data], copies? [OtherCopy], next text|null"},
     {"Hold", .fields = "ttl_ms int, generation? int"},
     {"Adoption", .fields = "drone text, directory? text, generation? int"},
@@ -252,6 +253,7 @@ const struct api_meaning api_meanings[] = {
     {"flaw", "none, torn, damaged, no-files or emptied"},
     {"for_container", "A container gets the new directory"},
     {"generation", "Of data: rises with each start and adoption. In a request: the one that is expected"},
+    {"copy_generation", "The generation that the drone reports for this copy"},
     {"identity", "Its owner and generation; the generation is 0 if it has none"},
     {"more", "Another page follows"},
     {"new", "The directory may be created"},

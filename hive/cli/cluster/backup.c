@@ -186,6 +186,7 @@ static int save_data(struct backup *backup, cJSON *entry)
         return status;
     cli_get_health(archive.site.drone, backup->cli.timeout_ms, &drone);
     cJSON_AddNumberToObject(entry, "archive_bytes", (double)archive.bytes);
+    cJSON_AddNumberToObject(entry, "least_generation", (double)archive.least_generation);
     cJSON_AddStringToObject(entry, "drone", archive.site.drone);
     cJSON_AddStringToObject(entry, "drone_name", archive.site.drone_name);
     cJSON_AddStringToObject(entry, "drone_hostname", archive.site.drone_hostname);

@@ -23,6 +23,7 @@ struct holder {
 struct entry {
     char name[TRANSFER_NAME_BYTES];
     int64_t archive_bytes;
+    uint64_t least_generation;
     struct holder former;
     struct holder *target;
 };
@@ -46,6 +47,7 @@ const struct hive_option cli_restore_options[] = {CLI_OPTIONS};
 static const struct hive_json_field entry_fields[] = {
     {"name", HIVE_JSON_TEXT, AT(name), .is_required = true},
     {"archive_bytes", HIVE_JSON_NUMBER, AT(archive_bytes), .is_required = true},
+    {"least_generation", HIVE_JSON_NUMBER, AT(least_generation)},
     {"drone", HIVE_JSON_TEXT, AT(former.site.drone)},
     {"drone_name", HIVE_JSON_TEXT, AT(former.site.drone_name)},
     {"drone_hostname", HIVE_JSON_TEXT, AT(former.site.drone_hostname)},
@@ -238,7 +240,9 @@ static int put_back(struct restore *restore, const struct entry *entry)
 {
     struct data_record record = {0};
     int status = look_up(restore, entry, &record);
-    bool is_there = strcmp(record.condition, "current") == 0;
+    /* A machine that was brought back from an image has a current copy, too, but an older one. */
+    bool is_there =
+        strcmp(record.condition, "current") == 0 && record.copy_generation >= entry->least_generation;
     if (!status && !is_there)
         status = cli_each_page(&restore->cli, "/data?limit=1000", refuse_newer, &record);
     if (!status && !is_there) {

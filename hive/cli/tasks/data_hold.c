@@ -30,6 +30,7 @@ const struct hive_json_field data_record_fields[] = {
     {"task", HIVE_JSON_TEXT, AT(task)},
     {"condition", HIVE_JSON_TEXT, AT(condition)},
     {"generation", HIVE_JSON_NUMBER, AT(generation)},
+    {"copy_generation", HIVE_JSON_NUMBER, AT(copy_generation)},
     {"busy", HIVE_JSON_FLAG, AT(is_busy)},
     {"on_hold", HIVE_JSON_FLAG, AT(is_on_hold)},
     {"stranded", HIVE_JSON_FLAG, AT(is_stranded)},

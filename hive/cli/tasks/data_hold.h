@@ -13,7 +13,7 @@ struct data_record {
     char name[TRANSFER_NAME_BYTES], application[HIVE_NAME_BYTES];
     struct data_site site;
     char task[HIVE_ID_BYTES], condition[HIVE_ID_BYTES];
-    uint64_t generation;
+    uint64_t generation, copy_generation;
     bool is_busy, is_on_hold, is_stranded;
 };
 extern const struct hive_json_field data_record_fields[];

@@ -168,8 +168,10 @@ int data_archive_save(const struct cli *cli, struct data_archive *archive, bool 
     if (!status)
         status = data_hold_await_current(&hold);
     bool was_working = !status && is_working(&hold);
+    bool was_busy = hold.record.is_busy; /* then an older copy can have the same generation */
     if (!status)
         status = data_hold_take(&hold, NULL);
+    archive->least_generation = hold.record.generation + was_busy;
     if (!status)
         status = save(&hold, &output, archive, was_working);
     if (output.temporary && output.file >= 0) {

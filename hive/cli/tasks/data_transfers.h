@@ -20,6 +20,8 @@ struct data_archive {
     /* A save sets both. A restore goes to this drone; if it is empty, to the one that has the data. */
     struct data_site site;
     uint64_t bytes;
+    /* A save sets it: a copy of this generation or a later one has all that was saved. */
+    uint64_t least_generation;
 };
 
 /* HIVE_EXIT_INCOMPLETE: the file is saved, but the instance has not started again. */

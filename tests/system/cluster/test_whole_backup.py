@@ -91,6 +91,21 @@ def test_a_drone_that_has_survived_keeps_its_newer_data(shop, start_cluster, tmp
     assert (files / "table").exists()
 
 
+def test_a_drone_from_an_older_disk_image_gets_the_data_of_the_backup(shop, start_cluster, tmp_path):
+    files = shop.files()
+    shutil.copytree(files.parent, tmp_path / "image")
+    (files / "table").write_text("after the image")
+    shop.do("backup", tmp_path / "backups")
+    shop.cluster.stop()
+    (files / "table").unlink()
+    shutil.copytree(tmp_path / "image", files.parent, dirs_exist_ok=True)  # like an image, this keeps the folder's inode
+    new = start_cluster(queens=1, queen_options=[f"--restore={tmp_path}/backups"])
+    new.add_drone("--allow=exec", "--label=disk=fast", f"--data-dir={shop.root}/data2")
+    new.await_drones()
+    assert "restored db.1" in do(new, "restore", str(tmp_path / "backups"))
+    assert (files.parents[1] / new.request("GET", "/data/db.1").json()["directory"] / "files/table").exists()
+
+
 def test_a_backup_that_fails_adds_nothing_and_deletes_nothing(shop, tmp_path):
     folder = tmp_path / "backups"
     shop.do("backup", folder)
