@@ -33,8 +33,9 @@ static bool all_were_polled(const struct model *model)
     return true;
 }
 
-/* 0 if the cluster is well, or need not be. */
-static enum hive_exit check_well(const struct model *model, const struct app_options *options,
+/* 0 if the cluster is well, or need not be. A start or a change is awaited, but is no failure in the end:
+ * monitoring would report each update and each backup. */
+static enum hive_exit check_well(const struct model *model, const struct app_options *options, bool is_final,
                                  struct hive_error *error)
 {
     struct summary summary;
@@ -43,7 +44,8 @@ static enum hive_exit check_well(const struct model *model, const struct app_opt
         return HIVE_EXIT_OK;
     summary_of(model, &summary);
     diagnosis_make(model, &summary, &diagnosis);
-    if (diagnosis.severity == SEVERITY_WELL)
+    bool is_under_way = diagnosis.severity == SEVERITY_CALM && diagnosis.label[0];
+    if (diagnosis.severity == SEVERITY_WELL || (is_final && is_under_way))
         return HIVE_EXIT_OK;
     hive_error_set(error, -EIO, "%s: %s", diagnosis.label[0] ? diagnosis.label : "UNKNOWN", diagnosis.text);
     return HIVE_EXIT_CONFLICT;
@@ -77,7 +79,7 @@ static void gather(struct app *app, const struct app_options *options)
         bool is_listed = summary.running == 0 || app->unfinished.is_complete || app->unfinished.problem[0];
         bool is_complete = summary.leader && all_were_polled(&app->model) && is_listed &&
                            !expects_evidence(&app->model, &summary);
-        if (left_ms <= 0 || (is_complete && check_well(&app->model, options, NULL) == HIVE_EXIT_OK))
+        if (left_ms <= 0 || (is_complete && check_well(&app->model, options, false, NULL) == HIVE_EXIT_OK))
             return;
         hive_http_client_wait(app->client, NULL, 0, wait_ms < left_ms ? wait_ms : (int)left_ms);
     }
@@ -171,7 +173,7 @@ static int print_replay(struct app *app, const struct app_options *options, stru
     if (app_check_damage(playback->replay, error))
         return HIVE_EXIT_FAILED;
     return is_broken(app, error) ? HIVE_EXIT_BROKEN
-                                 : (int)check_well(playback_model(playback), options, error);
+                                 : (int)check_well(playback_model(playback), options, true, error);
 }
 
 int app_run_export(struct app *app, const struct app_options *options, struct hive_error *error)
@@ -212,7 +214,7 @@ int app_run_print(struct app *app, const struct app_options *options, struct hiv
     if (is_broken(app, error))
         return HIVE_EXIT_BROKEN;
     if (anybody_answered(&app->model))
-        return (int)check_well(&app->model, options, error);
+        return (int)check_well(&app->model, options, true, error);
     const struct node *first = app->model.node_count ? app->model.nodes[0] : NULL;
     hive_error_set(error, -EHOSTUNREACH, "none of the %zu nodes answered%s%s%s%s", app->model.node_count,
                    first ? ": " : "", first ? first->address : "", first && first->failure[0] ? ": " : "",
