@@ -131,8 +131,11 @@ static void reply_registered(struct registration *registration)
                            registration->cluster, term, registration->drones * RENEWAL_SHARE_MS,
                            controller_lost_ms(registration->node->controller));
     const struct node *node = registration->node;
+    const char *hostname = fsm_drone_hostname(queen_state(node->queen), registration->address);
     if (*registration->version)
         append_cluster(&json, node->queen);
+    if (*hostname)
+        hive_buffer_format(&json, ",\"hostname\":\"%s\"", hostname);
     append_pass_digest(&json, "pass_digest", node->config->token, registration->address);
     append_pass_digest(&json, "second_pass_digest", node->config->second_token, registration->address);
     hive_buffer_append_text(&json, "}");

@@ -268,12 +268,7 @@ void drone_health_json(struct drone *drone, struct hive_buffer *json)
         hive_json_append_string(json, queen, strlen(queen));
     else
         hive_buffer_append_text(json, "null");
-    char cluster[HIVE_CLUSTER_ID_BYTES];
-    registration_cluster(drone->registration, cluster);
-    if (*cluster) {
-        hive_buffer_append_text(json, ",\"cluster\":");
-        hive_json_append_string(json, cluster, strlen(cluster));
-    }
+    registration_append(drone->registration, json);
     hive_buffer_format(json, ",\"capacity\":%d,\"allow\":{\"exec\":%s", drone->capacity,
                        drone->hollow || (drone->exec && drone->allow_exec && can_begin) ? "true" : "false");
     if (drone->hollow)

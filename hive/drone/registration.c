@@ -109,6 +109,7 @@ struct registration {
     char cluster[HIVE_CLUSTER_ID_BYTES];
     uint64_t term;
     uint64_t renewals;
+    char hostname[HIVE_NAME_BYTES];
     /* For the token and the second token of the last leader; empty: none. */
     char pass_digests[2][HIVE_DIGEST_BYTES];
     /* The tasks that have changed, as "ID,ID,", and how many of these bytes the present round sends. */
@@ -122,6 +123,7 @@ struct registration {
 struct registered {
     char queen[HIVE_ADDRESS_BYTES];
     char cluster[HIVE_CLUSTER_ID_BYTES]; /* empty: an older version, which sends neither */
+    char hostname[HIVE_NAME_BYTES];      /* empty also if another drone has it */
     uint64_t term;
     int64_t renew_ms; /* not earlier, since there are many drones; 0: at any time */
     int64_t lost_ms;  /* 0: an older version */
@@ -132,6 +134,7 @@ struct registered {
 static const struct hive_json_field registered_fields[] = {
     {"queen", HIVE_JSON_TEXT, HIVE_JSON_AT(struct registered, queen), .is_required = true},
     {"cluster", HIVE_JSON_TEXT, HIVE_JSON_AT(struct registered, cluster)},
+    {"hostname", HIVE_JSON_TEXT, HIVE_JSON_AT(struct registered, hostname)},
     {"term", HIVE_JSON_NUMBER, HIVE_JSON_AT(struct registered, term)},
     {"renew_ms", HIVE_JSON_NUMBER, HIVE_JSON_AT(struct registered, renew_ms)},
     {"lost_ms", HIVE_JSON_NUMBER, HIVE_JSON_AT(struct registered, lost_ms)},
@@ -250,16 +253,26 @@ static void set_leadership(struct registration *registration, const struct regis
     if (!is_same || registered->term > registration->term)
         registration->term = registered->term;
     memcpy(registration->cluster, registered->cluster, sizeof registration->cluster);
+    memcpy(registration->hostname, registered->hostname, sizeof registration->hostname);
     memcpy(registration->pass_digests, registered->pass_digests, sizeof registration->pass_digests);
     pthread_mutex_unlock(&registration->lock);
     if (!is_same && registration->joined)
         registration->joined(registration->context, registered->cluster);
 }
 
-void registration_cluster(struct registration *registration, char cluster[HIVE_CLUSTER_ID_BYTES])
+static void append_if_known(struct hive_buffer *json, const char *name, const char *text)
+{
+    if (!*text)
+        return;
+    hive_buffer_format(json, ",\"%s\":", name);
+    hive_json_append_string(json, text, strlen(text));
+}
+
+void registration_append(struct registration *registration, struct hive_buffer *json)
 {
     pthread_mutex_lock(&registration->lock);
-    memcpy(cluster, registration->cluster, HIVE_CLUSTER_ID_BYTES);
+    append_if_known(json, "cluster", registration->cluster);
+    append_if_known(json, "hostname", registration->hostname);
     pthread_mutex_unlock(&registration->lock);
 }
 

@@ -7,6 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "hive/buffer.h"
 #include "hive/error.h"
 #include "hive/limits.h"
 #include "hive/options.h"
@@ -74,8 +75,8 @@ const char *registration_failure(struct registration *registration, char failure
 int registration_check_order(struct registration *registration, const char *cluster, uint64_t term);
 /* See security/drone_pass.h. -EPERM: it is wrong; -EAGAIN: the leader has sent no digest. */
 int registration_check_pass(struct registration *registration, const char *pass);
-/* Copies the cluster with which the drone has registered last; empty: none. */
-void registration_cluster(struct registration *registration, char cluster[HIVE_CLUSTER_ID_BYTES]);
+/* Appends "cluster" and "hostname" of the last registration unless they are empty, each after a comma. */
+void registration_append(struct registration *registration, struct hive_buffer *json);
 /* False also if one of the two is not known. */
 bool registration_is_other_cluster(struct registration *registration, const char *cluster);
 

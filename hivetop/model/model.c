@@ -7,6 +7,7 @@
 #include <stdint.h>
 #include <string.h>
 
+#include "base/drone_label.h"
 #include "client/checks.h"
 #include "hive/api.h"
 #include "hive/cluster_file.h"
@@ -127,10 +128,10 @@ static void set_name(struct node *node, size_t host_bytes)
     bool has_id = node->has_health && node->role == HIVE_ROLE_DRONE;
     if (node->is_supervised || node->is_named)
         return;
-    if (has_id && hive_drone_label(node->health.id, node->address) != node->address)
-        snprintf(node->name, sizeof node->name, "%s", node->health.id);
-    else
-        snprintf(node->name, sizeof node->name, "%s", node->address + host_bytes);
+    const char *label =
+        has_id ? drone_label(node->health.id, node->report.hostname, node->address) : node->address;
+    node->host_bytes = host_bytes;
+    snprintf(node->name, sizeof node->name, "%s", label == node->address ? label + host_bytes : label);
 }
 
 /* Names and sorts the nodes. */
@@ -166,7 +167,7 @@ static void arrange_after_first_answer(struct model *model, struct node *node, e
     if (node->is_supervised)
         return;
     memcpy(before, node->name, sizeof before);
-    set_name(node, strlen(node->address) - strlen(before)); /* so far, its name was the end of the address */
+    set_name(node, node->host_bytes);
     if (node->role == role_before && strcmp(before, node->name) == 0)
         return;
     while (model->nodes[at] != node)

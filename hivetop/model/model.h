@@ -40,8 +40,10 @@ enum condition {
 extern const char *const condition_names[]; /* "new", "starting", "up", "silent", "paused", "down" */
 
 struct node {
-    /* From the cluster state file ("q1"), else the node's own name, else the address or its port. */
+    /* From the cluster state file ("q1"), else the node's own name, else its host name, else its address
+     * without the first `host_bytes`. */
     char name[HIVE_ADDRESS_BYTES];
+    size_t host_bytes;
     enum hive_role role;
     char address[HIVE_ADDRESS_BYTES];
     /* The name is from model_take_name. */

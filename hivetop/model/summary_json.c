@@ -61,7 +61,10 @@ static cJSON *node_json(const struct model *model, const struct node *node)
     const struct hive_health *health = &node->health;
     char reason[256];
     node_reason(node, reason, sizeof reason);
-    cJSON_AddStringToObject(json, "name", node->name);
+    /* "name" keeps the meaning that it had before drones had host names. */
+    bool is_host_name = !node->is_supervised && strcmp(node->name, node->report.hostname) == 0 &&
+                        strcmp(node->name, health->id) != 0;
+    cJSON_AddStringToObject(json, "name", is_host_name ? node->address + node->host_bytes : node->name);
     cJSON_AddStringToObject(json, "address", node->address);
     cJSON_AddStringToObject(json, "state", condition_names[node->condition]);
     cJSON_AddStringToObject(json, "note", reason);

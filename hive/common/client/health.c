@@ -199,6 +199,7 @@ static const struct hive_json_field *const mode_fields[] = {
     [HIVE_MODE_DRONE] = (const struct hive_json_field[]){
         {"queen",    HIVE_JSON_TEXT,   HEALTH(queen)},
         {"cluster",  HIVE_JSON_TEXT,   HEALTH(cluster)},
+        {"hostname", HIVE_JSON_TEXT,   REPORT(hostname)},
         {"capacity", HIVE_JSON_INT,    HEALTH(capacity)},
         {"allow",    HIVE_JSON_OBJECT, WHOLE, .fields = allow_fields},
         {"warnings", HIVE_JSON_LIST,   LIST(warnings, warning_count), .fields = warning_fields},

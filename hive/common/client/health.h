@@ -26,6 +26,8 @@ struct health_report {
     int lost_drone_count;
     /* Of a queen: the worst way in which tasks are not as wanted (scheduler/shortfall.h); empty: none. */
     char shortfall[16], shortfall_detail[HIVE_REASON_BYTES];
+    /* Of a drone: the host name that the cluster lists it under; empty: none. */
+    char hostname[HIVE_NAME_BYTES];
     bool has_parts;
     struct health_parts parts;
 };

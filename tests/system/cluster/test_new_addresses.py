@@ -11,6 +11,7 @@ from machines import Machine, commands
 from members import Writer, await_kind, identity, keys_at, members, new_queen, verb_ok, wipe
 from programs import alive, await_program, run, start_drone, verb
 from releases import V1_2
+from terminal import HIVETOP
 
 
 def move(node, address=None):
@@ -295,6 +296,9 @@ def test_drones_go_by_the_names_of_their_hosts(machines):
     assert "moved db.1 to h3" in first.do("data", "move", "db.1", "h3")
     for listing in "drones", "tasks", "data", "status":
         assert " h3" in first.do(listing), listing
+    assert " h3 " in first.hive("--once", program=HIVETOP).stdout
+    assert [drone["name"] for drone in json.loads(first.hive("--json", program=HIVETOP).stdout)["drones"]] == [
+        f"{machine.host.ip}:5001" for machine in (second, third)]  # fmt: skip
     third.power_off()
     first.do("drain", "H2")
     await_(lambda: " h3" not in first.do("drones"), "it is lost")
