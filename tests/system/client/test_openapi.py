@@ -24,6 +24,7 @@ UNSEEN |= {("Outcome", "restarts")}  # only after a time without a leader
 UNSEEN |= {("Data", "stranded"), ("Outcome", "empty_data")}  # see test_shortfalls.py
 UNSEEN |= {("Registered", "pass_digest"), ("Registered", "second_pass_digest")}  # only with TLS
 UNSEEN |= {("Released", "awaited_drone")}  # only after a restore
+UNSEEN |= {("DroneHealth", "hostname")}  # not on loopback
 
 # Headers of HTTP itself, and those that only Hive's own programs need. The others are described.
 USUAL_HEADERS = {"allow", "cache-control", "connection", "content-disposition", "content-length", "content-type", "date",
