@@ -133,8 +133,8 @@ void handle_hold_data(struct hive_request *request, void *context)
 
 /* ---- adoption ---- */
 
-/* By name, address or host name. Answers and returns NULL if its copies are not known. If the copy `is_vouched` for,
- * a drone that lists none was upgraded after its last heartbeat. */
+/* By name, address or host name. Answers and returns NULL if its copies are not known. If the copy
+ * `is_vouched` for, a drone that lists none was upgraded after its last heartbeat. */
 static const struct live_drone *find_drone(struct hive_request *request, const struct scheduler *scheduler,
                                            const char *word, bool is_vouched)
 {

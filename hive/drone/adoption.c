@@ -48,7 +48,8 @@ static int adopt(const struct adoption *adoption, const char *name, int64_t end_
     char *directory = task_directory_path(adoption->directory, id, attempt),
          *cluster = task_directory_read(directory, TASK_CLUSTER_FILE);
     int result = find_status(directory, end_ms, &status), end = -1;
-    if (!result && status.state == FSM_TASK_RUNNING && (end = kernel_watch_process(status.supervisor.pid)) < 0)
+    if (!result && status.state == FSM_TASK_RUNNING &&
+        (end = kernel_watch_process(status.supervisor.pid)) < 0)
         result = hive_error_is_shortage(end) ? end : 0;
     struct task_terms terms;
     int loaded = task_terms_read(directory, &terms);

@@ -49,8 +49,8 @@ void publisher_seen(struct publisher *publisher, struct live_drone *drone, const
 /* True if the task is to be stopped, but clients may still use it. */
 bool publisher_delays_stop(struct publisher *publisher, const struct fsm_task *task, int64_t now_ms);
 
-/* Returns -EADDRINUSE and a message if a task other than `owner` publishes a port of this specification, or if
- * there would be too many. */
+/* Returns -EADDRINUSE and a message if a task other than `owner` publishes a port of this specification, or
+ * if there would be too many. */
 int publisher_check(struct publisher *publisher, const struct fsm *fsm, struct fsm_bytes spec, uint64_t owner,
                     struct hive_error *error);
 

@@ -95,7 +95,8 @@ struct fsm_data {
     /* Each assignment or adoption issues a greater number, for `drone` alone. It becomes the generation once
      * that drone has it on disk, and only then does a program start. So all other copies have a lower one. */
     uint64_t generation, issued;
-    /* The log index at which it began empty; 0: it is older than format 5, or came from elsewhere. From format 6 on, a row that was given up has the index of that. */
+    /* The log index at which it began empty; 0: it is older than format 5, or came from elsewhere. From
+     * format 6 on, a row that was given up has the index of that. */
     uint64_t created_index;
     /* No task is assigned to it before this time. */
     int64_t held_until_ms;

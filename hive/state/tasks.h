@@ -61,7 +61,8 @@ enum fsm_restart {
 struct fsm_drone {
     /* Never NULL. */
     const char *address, *name, *version;
-    /* That of its machine; empty if it has sent none, or another drone has it (fsm_drone_may_use_hostname). */
+    /* That of its machine; empty if it has sent none, or another drone has it
+     * (fsm_drone_may_use_hostname). */
     const char *hostname;
     uint32_t capacity;
     int64_t registered_at_ms;
@@ -188,7 +189,8 @@ void fsm_task_each_event(const struct fsm_task *task,
 
 /* True if it is assigned or running. */
 bool fsm_task_is_on_drone(const struct fsm_task *task);
-/* True for a job of an application that has failed or is lost. From format 6 on, it can be stopped even so. */
+/* True for a job of an application that has failed or is lost. From format 6 on, it can be stopped even
+ * so. */
 bool fsm_task_is_failed_job(const struct fsm_task *task);
 /* True if clients can use it: it runs, has passed its check, is reachable, and is not being stopped. */
 bool fsm_task_is_ready(const struct fsm_task *task);

@@ -20,8 +20,8 @@ bool model_was_killed(int exit_status);
 
 void model_forget_action(struct node *node);
 
-/* If the queen seemed to be up for long without an answer, as while hivetop was suspended, nothing is known of
- * that time. Call this when it turns out that its process has ended at some moment since. */
+/* If the queen seemed to be up for long without an answer, as while hivetop was suspended, nothing is known
+ * of that time. Call this when it turns out that its process has ended at some moment since. */
 void model_mark_unobserved(struct model *model, const struct node *node);
 
 /* Its last answer is that old. */

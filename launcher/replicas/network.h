@@ -2,7 +2,8 @@
  * and sends them the requests of clients. Replica 0 is called r1. `launcher check` runs all replicas of a
  * network in one process; in a cluster, each has a process of its own (replicas/node.h).
  *
- * A network stays on one thread. Callbacks come from the loop, and may call everything but network_destroy. */
+ * A network stays on one thread. Callbacks come from the loop, and may call everything but
+ * network_destroy. */
 #ifndef REPLICAS_NETWORK_H
 #define REPLICAS_NETWORK_H
 

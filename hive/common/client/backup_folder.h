@@ -17,7 +17,8 @@
 /* Appends the names of the backups in the folder, oldest first. Returns the number of the newest, or 0. */
 long backup_folder_list(const char *folder, struct hive_strings *names);
 
-/* The directory of one backup: `path` itself, or the newest one in it. The caller frees it. NULL: an error. */
+/* The directory of one backup: `path` itself, or the newest one in it. The caller frees it. NULL: an
+ * error. */
 char *backup_folder_find(const char *path, struct hive_error *error);
 
 /* The snapshot that --restore means: `path` unless that is a directory. Otherwise as above. */
