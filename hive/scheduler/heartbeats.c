@@ -216,6 +216,10 @@ static void on_heartbeat(struct hive_http_response *response, void *context)
     int64_t now_ms = hive_clock_monotonic_ms();
     if (drone && has_moved(controller, drone, &report.health, now_ms))
         is_alive = false;
+    /* Its registration at a new address is on its way, and will take its programs along. */
+    if (drone && is_alive && strcmp(report.health.id, drone->name) == 0 && *report.health.address &&
+        !drone_health_find(&controller->drone_health, report.health.address))
+        is_alive = false;
     bool has_news = false;
     if (drone && is_alive && *report.health.address && strcmp(report.health.address, drone->address) != 0) {
         /* It was restarted with another address, and has registered that, too. */

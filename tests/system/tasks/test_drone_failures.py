@@ -231,7 +231,9 @@ def test_a_drone_that_moves_to_another_cluster_stops_its_programs_and_leaves_the
     await_(lambda: not cluster.await_leader().health()["drones"], "the first cluster has given it up")
 
 
-def test_a_drone_that_gets_another_address_is_there_once_and_keeps_its_programs(cluster):
+def test_a_drone_that_gets_another_address_is_there_once_and_keeps_its_programs(start_cluster):
+    """The leader finds the new address in a heartbeat before the drone may register again."""
+    cluster = start_cluster(queens=1, queen_options=[*IMPATIENT, "--drone-lost=10m"])
     drone = start_drone(cluster, "--name", "worker", "--label", "a=b")
     cluster.await_drones()
     old = drone.address
