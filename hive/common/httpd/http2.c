@@ -17,7 +17,7 @@
 #include "security/tls.h"
 
 #define TURN_NS        ((uint64_t)10 * 1000 * 1000)
-#define EVENTS_AT_ONCE 64
+#define EVENTS_AT_ONCE HIVE_CONNECTIONS /* so that no new connection is overtaken by a later one */
 #define READ_BYTES     (16 * 1024)
 #define WRITE_BYTES    ((size_t)64 * 1024)
 /* The system would queue megabytes. Other answers would wait behind them, and a slow reader would seem to
