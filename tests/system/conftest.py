@@ -55,13 +55,15 @@ def pytest_sessionstart(session):
 def pytest_generate_tests(metafunc):
     is_chosen = metafunc.module.__name__ in BOTH_PROTOCOLS and not metafunc.definition.get_closest_marker("slow")
     if is_chosen or os.environ.get("HIVE_TEST_HTTP2"):
-        metafunc.parametrize("protocol", ["http1", pytest.param("http2", marks=pytest.mark.needs("h2"))], indirect=True)
+        metafunc.parametrize("protocol", ["http1", pytest.param("http2", marks=pytest.mark.needs("h2"))], indirect=True, scope="module")
 
 
-@pytest.fixture(autouse=True)
-def protocol(request, monkeypatch):
-    if getattr(request, "param", None) == "http2":
-        monkeypatch.setattr("cluster.connect", http2.Connection)
+@pytest.fixture(autouse=True, scope="module")
+def protocol(request):
+    with pytest.MonkeyPatch.context() as patch:
+        if getattr(request, "param", None) == "http2":
+            patch.setattr("cluster.connect", http2.Connection)
+        yield
 
 
 @pytest.hookimpl(tryfirst=True)  # must run before xdist reads the groups
@@ -151,8 +153,8 @@ def start_cluster(tmp_path, mount_disk):
 
 
 @pytest.fixture(scope="module")
-def shared(tmp_path_factory):
-    """Three queens and two drones for all tests of a file. They must leave all nodes running."""
+def shared(tmp_path_factory, protocol):
+    """Three queens and two drones for all tests of a file and protocol. They must leave all nodes running."""
     options = {"queens": 3, "drones": 2, "queen_options": Cluster.calm_timers()}
     cluster = _opened(tmp_path_factory.mktemp("shared"), options)
     cluster.await_leader()
