@@ -394,7 +394,9 @@ int main(int argc, char **argv)
         return start_run(&launcher, argc, argv);
     const struct hive_command *verb = hive_options_find_verb(&launcher, argv[1], &error);
     if (!verb && strcmp(argv[1], "restore") == 0)
-        hive_error_set(&error, -EINVAL, "a backup is restored at the start: 'launcher --restore FILE'");
+        hive_error_set(&error, -EINVAL,
+                       "a cluster starts from a backup with 'launcher --restore FILE'. If it has, did you "
+                       "mean 'hive restore'?");
     if (!verb)
         return hive_options_usage_error(&launcher, &error);
     if (verb->run == start_run) {

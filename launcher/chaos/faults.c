@@ -15,6 +15,7 @@
 #include "hive/clock.h"
 #include "hive/memory.h"
 #include "hive/process.h"
+#include "systems/system.h"
 
 #define POLL_MS         50
 #define WIPE_TIMEOUT_MS 60000 /* for a wiped queen to become a voter again */
@@ -57,6 +58,10 @@ static void report(struct injector *injector, const char *event, const struct ch
     struct hive_buffer text = {0};
     hive_buffer_append_text(&text, event);
     chaos_fault_command(fault, injector->config.names, injector->config.queens, &text);
+    char *command = hive_system_reword(hive_system_of(injector->config.cluster_file), text.data);
+    hive_buffer_clear(&text);
+    hive_buffer_append_text(&text, command);
+    free(command);
     if (fault->is_leader)
         hive_buffer_append_text(&text, " (leader)");
     if (reason)
