@@ -141,7 +141,7 @@ static void find_others(const struct fsm *fsm, const struct fsm_data_owner *owne
 static const struct live_drone *find_giver(const struct scheduler *scheduler, const struct fsm_data *orphan)
 {
     const struct data_place place = data_place_find(scheduler, &orphan->owner);
-    return place.is_open && place.drone->copies.is_supported ? place.drone : NULL;
+    return place.is_open && place.drone && place.drone->copies.is_supported ? place.drone : NULL;
 }
 
 static void judge_new(const struct scheduler *scheduler, const struct fsm_data_owner *owner,

@@ -52,7 +52,7 @@ static void write_now(struct report *report, const char *line)
 
 void report_release(struct report *report)
 {
-    if (!report->held.size || report->must_hold(report->context))
+    if (!report->held.size || (report->must_hold && report->must_hold(report->context)))
         return;
     write_now(report, report->held.data);
     hive_buffer_finish(&report->held);
