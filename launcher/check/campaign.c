@@ -191,9 +191,11 @@ static enum round_result run_round(struct trial *trial, struct campaign *campaig
 {
     int candidate = campaign->candidate;
     const struct sender *sender = &trial->traffic.senders[candidate];
-    int64_t appends = sender->appends;
+    int64_t appends = sender->appends, broadcasts = sender->broadcasts;
+    if (campaign->voters & ~trial->alive)
+        trial_start(trial, campaign->voters);
+    bool has_asked_again = sender->broadcasts > broadcasts;
     campaign->term = sender->kept[FIRST_OF(campaign->voters)].clue.term;
-    campaign->rivals = trial->traffic.broadcasters & campaign->voters;
     campaign->voter_term = highest_term(trial, campaign->voters);
     trial_draw(trial, STEP_CANDIDATE, ONLY(candidate), campaign->voters, "r%d asks %s for votes",
                candidate + 1, trial_names(campaign->voters).text);
@@ -204,6 +206,11 @@ static enum round_result run_round(struct trial *trial, struct campaign *campaig
         return win_and_spread(trial, campaign) ? ROUND_WON : ROUND_UNCLEAR;
     int64_t refusals = trial->traffic.tally.refused_votes;
     bool have_run = ask_voters(trial, campaign);
+    campaign->was_overtaken = trial->traffic.broadcasters & campaign->voters;
+    if (campaign->term)
+        campaign->was_overtaken |= highest_term(trial, campaign->voters | ONLY(candidate)) > campaign->term;
+    else
+        campaign->was_overtaken |= has_asked_again;
     bool is_fair = campaign->term ? were_free(trial, campaign) : round > 0;
     bool is_refused =
         COUNT_OF(campaign->voters) - (trial->traffic.tally.refused_votes - refusals) < MAJORITY - 1;

@@ -13,6 +13,7 @@ enum campaign_goal {
 
 struct campaign {
     int candidate;
+    /* Those that are dead start once the request is there. */
     unsigned voters;
     enum campaign_goal goal;
     uint64_t put;
@@ -24,8 +25,8 @@ struct campaign {
     bool is_single;
     /* The result: the term of its last request, and the highest one of a voter before that; 0: unknown. */
     uint64_t term, voter_term;
-    /* The voters that had broadcast since the last commit, when the request arrived. */
-    unsigned rivals;
+    /* Another election had begun when the voters answered, so their votes show nothing. */
+    bool was_overtaken;
 };
 
 /* True if the candidate has won. If neither that nor a refusal was seen, the situation has not arisen. */

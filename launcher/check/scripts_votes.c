@@ -91,27 +91,45 @@ static void write_and_read_at_rivals(struct trial *trial, unsigned pair)
     expect_single_leaders(trial);
 }
 
-/* Two followers with complete logs request votes for the same term, and never reach each other. */
+/* Only the reply gets through. What also goes to the voter is a heartbeat, and would depose the rival. */
+static void ask_winner(struct trial *trial, int winner, int rival, unsigned voter)
+{
+    traffic_capture(trial, ONLY(winner), CAPTURE_ELECTION);
+    move_deliver_late(trial, ONLY(rival), ONLY(winner), "a vote request");
+    TRIAL_AWAIT(trial, traffic_has_captured(trial, ONLY(winner), ONLY(rival)), SETTLE_MS / 4);
+    bool is_reply = !traffic_has_captured(trial, ONLY(winner), voter);
+    traffic_keep(trial, ONLY(winner));
+    if (is_reply)
+        move_deliver_late(trial, ONLY(winner), ONLY(rival), "the reply");
+}
+
+/* Two followers with complete logs request votes for the same term. The old leader votes for the second, so
+ * one wrong vote elects both. A caller may take only the first reply, so each chance has a voter of its own:
+ * before the winner's heartbeat, after it, and the winner itself. */
 void script_two_candidates(struct trial *trial)
 {
     int old = move_settle(trial, ALL), one = move_follower(trial, 1), other = move_follower(trial, 2);
     unsigned pair = ONLY(one) | ONLY(other), voters = ALL & ~pair & ~ONLY(old);
     const struct sender *senders = trial->traffic.senders;
     bool is_same_term = keep_rival_requests(trial, one, other, voters);
-    trial_kill(trial, ONLY(old));
-    trial_connect(trial, voters | ONLY(one), voters | ONLY(other));
+    trial_connect(trial, voters | ONLY(one), voters | ONLY(other), ONLY(old) | ONLY(other));
     trial_expect(trial, trial->traffic.has_pre_votes || !(trial->traffic.broadcasters & voters),
                  "a voter began an election of its own");
     uint64_t term = term_of(trial, one);
     int64_t broadcasts = senders[one].broadcasts;
     traffic_mark(trial);
     move_deliver_late(trial, ONLY(one), voters, "a vote request");
-    move_deliver_late(trial, ONLY(other), voters, "a vote request");
+    move_deliver_late(trial, ONLY(other), ONLY(old) | ONLY(FIRST_OF(voters)), "a vote request");
     campaign_await_replies(trial, voters, one, CHANCE_MS);
     is_same_term &= term_of(trial, one) == term && term_of(trial, other) == term;
     trial_expect(trial, is_same_term, "the candidates were in different terms");
+    traffic_mark(trial);
     TRIAL_AWAIT(trial, senders[one].broadcasts > broadcasts, SETTLE_MS);
-    move_deliver_late(trial, ONLY(other), voters, "a vote request"); /* a heartbeat must not free the vote */
+    campaign_await_replies(trial, voters, one, SETTLE_MS / 4); /* threads may reorder what arrives at once */
+    traffic_mark(trial);
+    move_deliver_late(trial, ONLY(other), voters, "a vote request");
+    campaign_await_replies(trial, voters, other, SETTLE_MS / 4); /* before a put makes their logs longer */
+    ask_winner(trial, one, other, ONLY(FIRST_OF(voters)));
     write_and_read_at_rivals(trial, pair);
 }
 
@@ -179,7 +197,8 @@ void script_late_votes(struct trial *trial)
     clients_try(trial, GET, 1, ONLY(candidate), trial_patience_ms(CHANCE_MS));
 }
 
-/* The second candidate is paused during the first election, so it asks for the same term. */
+/* The second candidate is paused during the first election, so it asks for the same term. Voters that wait
+ * for its request may time out, and so may the candidate if they start slowly, so attempts take turns. */
 void script_restarted_voters(struct trial *trial)
 {
     int old = move_settle(trial, ALL), one = move_follower(trial, 1), other = move_follower(trial, 2);
@@ -196,7 +215,8 @@ void script_restarted_voters(struct trial *trial)
     if (!trial_expect(trial, campaign_run(trial, &first), "the first candidate was not elected"))
         return;
     trial_kill(trial, voters);
-    trial_start(trial, voters);
+    if (trial->settings->attempt % 2)
+        trial_start(trial, voters);
     trial_pause(trial, 0);
     if (campaign_run(trial, &second)) {
         clients_try(trial, PUT, 1, ONLY(other), trial_patience_ms(CHANCE_MS));
@@ -206,6 +226,6 @@ void script_restarted_voters(struct trial *trial)
     expect_single_leaders(trial);
     if (trial->traffic.has_pre_votes) /* they raise no term, and show none */
         return;
-    trial_expect(trial, !second.rivals, "a voter began an election of its own");
+    trial_expect(trial, !second.was_overtaken, "another election began before the voters answered");
     trial_expect(trial, first.term == second.term, "the candidates were in different terms");
 }

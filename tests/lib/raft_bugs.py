@@ -44,6 +44,7 @@ FINDINGS = {
     "count-votes": Finding("duplicate-votes", "each voter once"),
     "few-votes": Finding("duplicate-votes", "each voter once"),
     "append-frees-vote": Finding("two-candidates", "one candidate", style="no-noop"),
+    "win-frees-vote": Finding("two-candidates", "one candidate", style="no-noop"),
     "vote-twice": Finding("two-candidates", "one candidate"),
     "no-own-vote": Finding("own-vote", "one candidate"),
     "no-retry": Finding("backlog", "earlier entries", "no_progress"),

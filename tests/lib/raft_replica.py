@@ -41,6 +41,7 @@ BUGS = {
     "no-own-vote": "a candidate counts its own vote, but does not note it",
     "keep-votes": "a candidate keeps the votes of its last election",
     "append-frees-vote": "an append of the same term clears the vote",
+    "win-frees-vote": "a candidate clears its vote when it wins",
     "forget-vote": "the vote is not stored",
     "forget-term": "neither the term nor the vote is stored",
     "length-alone": "a vote depends only on the length of the logs",
@@ -79,6 +80,7 @@ STYLES = {
     "pre-vote": "an election begins only if a majority without a leader would vote",
     "fast": "all timers are four times as fast",
     "clock": "timers follow the clock even in a pause, and go before messages",
+    "sleep": "the timer is never reset, and an election begins if nothing was heard while it ran, as in MIT's lab",
 }
 TICK_S = 0.1  # also the interval of heartbeats
 ELECTION_TICKS = 8, 11
@@ -94,7 +96,7 @@ class Raft:
         self.commit, self.store, self.serials, self.match = 0, {}, {}, {}
         self.waiting = {}  # index: the term and the request
         self.journal = self.load() if keeps_state else None
-        self.votes = []
+        self.votes, self.ticks_left, self.has_heard = [], 0, False
         self.pace = 5 if "step-back" in styles else 1
         if "apply-at-start" in bugs:
             self.apply(self.last)
@@ -141,7 +143,9 @@ class Raft:
     # ---- elections ----
 
     def reset_timer(self):
-        self.ticks_left = random.randint(*ELECTION_TICKS) * self.pace
+        self.has_heard = "sleep" in self.styles and self.ticks_left > 0
+        if not self.has_heard:
+            self.ticks_left = random.randint(*ELECTION_TICKS) * self.pace
 
     def tick(self):
         self.ticks_left -= 1
@@ -149,6 +153,8 @@ class Raft:
             self.reset_timer()
             for other in self.others:
                 self.send_entries(other, is_empty="probe" in self.styles)
+        elif self.ticks_left <= 0 and self.has_heard:
+            self.reset_timer()
         elif self.ticks_left <= 0 and "pre-vote" in self.styles:
             self.role = "pre-candidate"
             self.ask("pre_vote")
@@ -199,6 +205,8 @@ class Raft:
         if len(self.votes if "count-votes" in self.bugs else set(self.votes)) >= self.majority - ("few-votes" in self.bugs):
             print(f"{self.me} leads in term {self.term}", file=sys.stderr, flush=True)
             self.role, self.leader, self.replies = "leader", self.me, []
+            if "win-frees-vote" in self.bugs:
+                self.voted_for = None
             self.next = dict.fromkeys(self.others, self.last + 1)
             self.match = {other: self.match.get(other, 0) if "keep-match" in self.bugs else 0 for other in self.others}
             if "no-noop" in self.styles:

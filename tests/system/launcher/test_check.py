@@ -62,7 +62,8 @@ def changed_skeleton(old, new):
 @pytest.mark.parametrize("protocol, style, bugs", [
     ("maelstrom", "", {finding.scenario: bug for bug, finding in FINDINGS.items()}.values()),
     ("udp", "forward,encode,no-noop", ["local-reads", "no-prev-term", "commit-old-terms", "truncate-on-entries"]),
-], ids=["each-scenario", "other-style"])
+    ("maelstrom", "no-noop,clock,sleep", ["forget-vote", "win-frees-vote"]),
+], ids=["each-scenario", "other-style", "like-the-lab"])
 def test_bugs_are_found_by_their_scenarios(state, protocol, style, bugs):
     """A sample of tests/bench/verdicts.py."""
 
