@@ -209,7 +209,7 @@ static void step(struct session *session)
         return;
     }
     linger_if_over(session);
-    if (may_read(session))
+    if (may_read(session) || session->changed_count)
         session_queue(session);
 }
 

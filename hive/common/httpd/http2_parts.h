@@ -55,7 +55,7 @@ void session_queue(struct session *session);
 void session_end(struct session *session);
 
 void http2_streams_set_callbacks(nghttp2_session_callbacks *callbacks);
-/* Continues or resets the streams in `changed`. Not within a call of libnghttp2. */
+/* Continues or resets some of the streams in `changed`. Not within a call of libnghttp2. */
 void http2_streams_serve(struct session *session);
 /* Ends the requests of a session that is closed. */
 void http2_streams_drop(struct session *session);

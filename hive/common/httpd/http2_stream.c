@@ -14,6 +14,10 @@
 #include "httpd/request_head.h"
 
 #define SPARE_STREAMS 512
+/* Streams in one step. The client works on their answers while the next ones are being written. If
+ * more than CHANGED_MOST wait, all are served, since a step can add more than it takes. */
+#define SERVED_AT_ONCE 16
+#define CHANGED_MOST   512
 /* Longer heads get a reset instead of a 431: a few bytes can stand for megabytes of headers. */
 #define DECODED_BYTES ((size_t)4 * HIVE_HEADER_BYTES)
 #define ANSWER_FIELDS 24
@@ -125,7 +129,8 @@ void http2_streams_free_spares(struct http2 *http2)
 
 void http2_streams_serve(struct session *session)
 {
-    for (size_t left = session->changed_count; left > 0; left--) {
+    size_t count = session->changed_count;
+    for (size_t left = count > CHANGED_MOST ? count : MIN(count, SERVED_AT_ONCE); left > 0; left--) {
         struct http2_stream *stream = TAILQ_FIRST(&session->changed);
         struct hive_request *request = stream->connection.request;
         TAILQ_REMOVE(&session->changed, stream, changed_link);

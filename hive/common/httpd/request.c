@@ -577,7 +577,7 @@ const char *headers_find(const struct hive_buffer *headers, const char *name)
 {
     for (size_t at = 0; at < headers->size;) {
         const char *text = headers->data + at, *value = text + strlen(text) + 1;
-        if (strcasecmp(text, name) == 0)
+        if ((*text | ' ') == (*name | ' ') && strcasecmp(text, name) == 0) /* the first test saves calls */
             return value;
         at = (size_t)(value - headers->data) + strlen(value) + 1;
     }
