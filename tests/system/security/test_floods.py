@@ -164,7 +164,9 @@ def test_many_who_want_the_list_of_drones_do_not_depose_the_leader(start_cluster
         clients = [stack.enter_context(socket.create_connection((host, int(port)), PATIENCE_S)) for _ in range(1000)]
         for client in clients:
             client.sendall(request("GET", "/healthz"))
-        assert len(leader.health()["drones"]) == 1100  # the newest comes first
+        # A queen reads its connections in any order, so the flood can still displace a later request.
+        listing = await_(lambda: (answer := leader.call("GET", "/healthz")).status == 200 and answer, "one more is served")
+        assert len(listing.json()["drones"]) == 1100
         assert {client.recv(12) for client in clients} == {b"HTTP/1.1 200", b"HTTP/1.1 503"}
     assert leader.health()["term"] == term
 
