@@ -377,7 +377,9 @@ MANUALS := README.md SECURITY.md ARCHITECTURE.md CHANGELOG.md CONTRIBUTING.md LI
            $(wildcard docs/*.md docs/*/*.md docs/*.svg share/*.schema.json) \
            $(wildcard share/examples/*.* share/examples/*/*.* share/kubernetes/* share/systemd/*)
 
+# Earlier versions installed the pages of docs/internals one folder higher.
 install-manual: install-target
+	@rm -f $(patsubst docs/internals/%,$(DESTDIR)$(PREFIX)/share/doc/hive/docs/%,$(wildcard docs/internals/*.md))
 	@$(foreach folder,$(sort $(dir $(MANUALS))),install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/doc/hive/$(folder) \
 	  $(foreach file,$(MANUALS),$(if $(filter $(folder),$(dir $(file))),$(file))) &&) true
 

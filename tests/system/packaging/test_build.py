@@ -109,6 +109,14 @@ def test_links_work_in_the_installed_documents(tmp_path):
     check_links(tmp_path / "share/doc/hive")
 
 
+def test_an_installation_removes_the_pages_that_have_moved(tmp_path):
+    documents = tmp_path / "share/doc/hive/docs"
+    documents.mkdir(parents=True)
+    (documents / "design.md").write_text("outdated")
+    make("install-manual", f"PREFIX={tmp_path}")
+    assert list(documents.rglob("design.md")) == [documents / "internals/design.md"]
+
+
 def test_uninstall_removes_what_was_installed_and_nothing_else(tmp_path):
     make("install", f"PREFIX={tmp_path}")
     own = tmp_path / "share/hive/lessons/mine.lesson"
