@@ -1,26 +1,28 @@
-"""The second promise for projects, the owners and copies of data, its archives, and lost drones."""
+"""The second promise for projects, the owners and copies of data, archives and whole backups, and what is known of drones."""
 
 import contextlib
 import re
 import types
 
 import pytest
-from cluster import BUILD, HIVE, await_
+from cluster import BUILD, HIVE, await_, free_port
+from data_apps import WAIT, application, await_starts, do, listing, run_alone
 from lab import Lab, assert_contains
 from launched import State
 from processes import releasing_ports
-from releases import RELEASES, V1_2, each_release
+from programs import await_program, run, start_drone
+from releases import RELEASES, V1_2, V1_3, each_release
 
 pytestmark = [pytest.mark.slow, pytest.mark.xdist_group("releases")]
 
 APPLICATIONS = "early", "late"  # in a snapshot, and in the log after it
 
 
-def tree(lab, application, folder):
+def tree(lab, name, folder):
     """Names, types, modes, links and contents, as the instance sees them."""
     script = f'cd {folder} && find . -mindepth 1 -printf "%p %y %m %l\\n" -type f -exec cksum {{}} +'
-    await_(lambda: lab.run(f"hive exec {application}/db -- true").returncode == 0, "the instance runs")
-    return sorted(lab.do(f"hive exec {application}/db -- sh -c '{script}'").splitlines())
+    await_(lambda: lab.run(f"hive exec {name}/db -- true").returncode == 0, "the instance runs")
+    return sorted(lab.do(f"hive exec {name}/db -- sh -c '{script}'").splitlines())
 
 
 def failed_runs(lab):
@@ -114,3 +116,58 @@ def test_lost_drones_stay_listed(start_cluster, release):
     queen.arguments += ["--drone-lost", "1h"]  # so it cannot lose them anew
     queen.restart()
     await_(lambda: lost() == {early.address, late.address}, "both are still listed")
+
+
+@each_release(since=V1_3)
+def test_a_whole_backup_is_restored(state, release):
+    with contextlib.closing(State()) as former:
+        old = Lab(former, release.build()).start("--queens", "1", "--drones", "1")
+        trees = deploy(old, "shop")
+        old.do("hive put colour blue")
+        old.do(f"hive backup {state.home}/backups")
+    new = Lab(state, BUILD).start("--queens", "1", "--drones", "1", "--restore", f"{state.home}/backups")
+    assert sorted(new.json("hive restore backups")["restored"]) == ["shop/db.1", "shop/dump.1"]
+    assert (tree(new, "shop", "$HIVE_DATA"), tree(new, "shop", "shop")) == (trees.data, trees.revisions[-1])
+    assert new.do("hive get colour").strip() == "blue"
+    new.stop()
+
+
+def move(drone):
+    """Starts a drone that does not run at another address."""
+    old, drone.address = drone.address, f"127.0.0.1:{free_port()}"
+    drone.arguments[drone.arguments.index(old)] = drone.address
+    drone.start()
+
+
+@each_release(since=V1_3)
+@pytest.mark.parametrize("place", ["log", "snapshot"])
+def test_a_moved_drone_and_inherited_data_stay(start_cluster, release, place):
+    """At the end, only the drone's record of its registration tells the queen which drone has moved again."""
+    cluster = start_cluster(queens=1, queen_options=["--drone-lost", "1h"], program=release.program())
+    queen, drone = cluster.await_leader(), start_drone(cluster)
+    run_alone(cluster)
+    await_starts(cluster, ["alone"])
+    do(cluster, "stop", "--wait", "db")
+    do(cluster, "apply", application(cluster, "shop"), *WAIT)
+    folder = await_starts(cluster, ["alone", "shop"])
+    job, mark = run(cluster, "sleep", "600")
+    await_program(cluster, job, mark)
+
+    def known():
+        cluster.await_drones()
+        await_(lambda: [each["drone"] for each in listing(cluster)["directories"]] == [drone.address], "the data has moved")
+        task, (data,) = cluster.task(job), listing(cluster)["directories"]
+        return task["drone"] == drone.address, task["attempt"], task["drone_hostname"], data["application"], data["generation"]
+
+    drone.kill()
+    move(drone)
+    before = known()
+    if place == "snapshot":
+        assert queen.call("GET", "/snapshot").status == 200
+    drone.kill()
+    queen.program = drone.program = HIVE
+    queen.restart()
+    assert cluster.task(job)["drone"] == drone.address
+    move(drone)
+    assert known() == before and before[:2] == (True, 1)
+    assert await_starts(cluster, ["alone", "shop"]) == folder

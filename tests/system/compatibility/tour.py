@@ -14,12 +14,12 @@ from cluster import await_
 from lab import Lab
 from launched import State, control
 from raft_bugs import replica
-from releases import V0_3, V1_0, V1_1, V1_2
+from releases import V0_3, V1_0, V1_1, V1_2, V1_3
 
 TYPES = {bool: "flag", int: "number", float: "number", str: "text", list: "list", dict: "object"}
 HEADERS = {"etag", "allow", "hive-data-age-ms", "idempotency-replayed"}
-# Their values depend on the course of the last election, and may be null.
-SOMETIMES_NULL = {"voted_for", "note", "reason", "reason_code", "last_ack_ms"}
+# Their values depend on timing, such as the course of the last election, and may be null.
+SOMETIMES_NULL = {"voted_for", "note", "reason", "reason_code", "last_ack_ms", "shortfall", "shortfall_detail"}
 
 
 def fields(value, path=""):
@@ -273,6 +273,32 @@ def copies(tour):
     """)
 
 
+def whole_backups(tour):
+    tour.commands("""
+        hive run --name kept --data --env A=$PORT_a --env-without-ports A --wait --json -- sleep 600
+        hive tasks kept --json
+        hive exec kept -- sh -c 'test "$A" = \\$PORT_a && touch $HIVE_DATA/file'
+        hive backup backups --keep 1 --json
+        hive backup /dev/null/backups --json
+        hive restore backups --json
+        hive stop kept --wait
+        hive data delete kept.1
+    """)
+    tour.names["backups"] = tour.lab.home / "backups"
+    saved = tour.lab
+    with contextlib.closing(State()) as state:
+        tour.lab = Lab(state, saved.build).start("--queens", "1", "--drones", "2", "--restore", str(tour.names["backups"]))
+        tour.commands("""
+            hive restore {backups} --json
+            hive tasks release --all --json
+            hivetop --once --ascii
+            launcher why --brief
+            launcher pause d1 d2
+            launcher kill d1 d2
+        """)
+    tour.lab = saved
+
+
 def verdicts(tour):
     tour.names["broken"] = shlex.quote(replica("missing-is-zero"))
     report = tour.command("launcher check --only answers --strict --protocol maelstrom --first-id 0 --json {broken}")
@@ -338,7 +364,8 @@ def members(tour):
 # In this order, each with the first release that has its features.
 PARTS = [(keys, V0_3), (texts, V0_3), (observation, V0_3), (metrics, V1_0), (elections, V1_0),
          (leases_and_entries, V1_0), (programs, V1_0), (applications, V1_1), (prefixes, V1_1), (testing, V1_1),
-         (projects, V1_2), (copies, V1_2), (verdicts, V1_2), (faults, V0_3), (chaos, V0_3), (members, V0_3)]
+         (projects, V1_2), (copies, V1_2), (whole_backups, V1_3), (verdicts, V1_2), (faults, V0_3), (chaos, V0_3),
+         (members, V0_3)]
 
 
 def behaviour(build, release):
