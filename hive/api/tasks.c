@@ -447,8 +447,9 @@ static void on_released(const struct queen_answer *answer, void *context)
     struct hive_buffer json = {0};
     hive_buffer_format(&json, "{\"result\":\"OK\",\"released\":%" PRIu32, answer->result->released);
     const struct node *node = hive_request_context(request);
-    const char *drone = fsm_data_awaited_drone(queen_state(node->queen));
+    const char *address, *drone = fsm_data_awaited_drone(queen_state(node->queen), &address);
     if (drone) {
+        drone = hive_drone_label(drone, address);
         hive_buffer_append_text(&json, ",\"awaited_drone\":");
         hive_json_append_string(&json, drone, strlen(drone));
     }

@@ -1,4 +1,5 @@
 /* The warnings about tasks and their data. */
+#include "hive/encoding.h"
 #include "scheduler/control.h"
 #include "scheduler/data_places.h"
 
@@ -18,12 +19,13 @@ static bool check_data(const struct fsm_task *task, void *context)
 static void warn_of_restore(const struct fsm *fsm, bool has_pending, struct queen_status *status)
 {
     struct search search = {.fsm = fsm};
-    const char *drone = fsm_data_awaited_drone(fsm);
+    const char *address, *drone = fsm_data_awaited_drone(fsm, &address);
     if (!drone && has_pending && !fsm_data_is_complete(fsm))
         fsm_task_each_unfinished(fsm, check_data, &search);
     if (drone)
         status_warn(status, "tasks-data-unconfirmed",
-                    "new data waits for 'hive data confirm', or for %s to return", drone);
+                    "new data waits for 'hive data confirm', or for %s to return",
+                    hive_drone_label(drone, address));
     else if (search.needs_new_data)
         status_warn(status, "tasks-data-unconfirmed",
                     "since the restore, new data waits for 'hive data confirm'");

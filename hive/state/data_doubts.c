@@ -27,10 +27,13 @@ bool fsm_data_is_complete(const struct fsm *fsm)
     return !fsm_is_restored(fsm) || (is_released(fsm) && !next_awaited(fsm, NULL));
 }
 
-const char *fsm_data_awaited_drone(const struct fsm *fsm)
+const char *fsm_data_awaited_drone(const struct fsm *fsm, const char **address)
 {
     const struct fsm_data *row = is_released(fsm) ? next_awaited(fsm, NULL) : NULL;
-    return row ? row->owner.name + 1 : NULL;
+    if (!row)
+        return NULL;
+    *address = row->drone;
+    return row->owner.name + 1;
 }
 
 static bool await_drone(const struct fsm_drone *drone, void *fsm)

@@ -129,8 +129,9 @@ const struct fsm_data *fsm_data_next_deleting(const struct fsm *fsm, const struc
 bool fsm_data_was_given_up(const struct fsm *fsm, const struct fsm_data_owner *owner);
 /* False after a restore, while data may have begun after the backup: see data_doubts.c. */
 bool fsm_data_is_complete(const struct fsm *fsm);
-/* The name of a drone of the backup, if only such drones keep it from being complete; or NULL. */
-const char *fsm_data_awaited_drone(const struct fsm *fsm);
+/* The name of a drone of the backup, if only such drones keep it from being complete; or NULL.
+ * With a name, it also sets `*address`. */
+const char *fsm_data_awaited_drone(const struct fsm *fsm, const char **address);
 
 struct fsm_inheritance {
     /* NULL: the heir has data of its own, or there is none for it. */

@@ -160,7 +160,9 @@ static enum hive_exit plan(const struct apply *apply, const struct application_e
     struct hive_task task = hive_task_of(step->task);
     if (hive_task_is(&task, "held"))
         return cli_fail(HIVE_EXIT_CONFLICT,
-                        "'%s' is held after a restore: run 'hive tasks release --all' first", entry->name);
+                        "'%s' is held after a restore: first run 'hive restore FOLDER' or, after a restore "
+                        "from a snapshot alone, 'hive tasks release --all'",
+                        entry->name);
     snprintf(step->id, sizeof step->id, "%s", task.id);
     step->revision = task.revision;
     step->differences = cJSON_CreateArray();

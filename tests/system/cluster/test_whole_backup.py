@@ -9,7 +9,7 @@ import subprocess
 
 import pytest
 from cluster import HIVE, PATIENCE_S, await_
-from data_apps import do
+from data_apps import WAIT, application, do
 from hosts import needs_hosts, open_network
 from programs import start_drone
 
@@ -65,6 +65,18 @@ def test_a_cluster_returns_from_one_folder(shop, start_cluster, tmp_path):
     (new.files() / "table").write_text("more rows")
     assert "kept db.1" in new.do("restore", folder) and (new.files() / "table").read_text() == "more rows"
     do(new.cluster, "run", "--name=cache", "--data", "--job", "--wait", "--", "true")
+
+
+def test_the_advice_after_a_restore_names_the_command_and_the_drone(start_cluster, tmp_path):
+    cluster = start_cluster(queens=1)
+    drone = start_drone(cluster)
+    shop = application(cluster, "shop")
+    do(cluster, "apply", shop, *WAIT)
+    do(cluster, "backup", str(tmp_path / "backups"), f"--timeout={PATIENCE_S}s")
+    cluster.stop()
+    cluster = start_cluster(queens=1, queen_options=[f"--restore={tmp_path}/backups"])
+    assert "'hive restore FOLDER'" in do(cluster, "apply", shop, status=6)
+    assert f"such as {drone.address};" in do(cluster, "tasks", "release", "--all")
 
 
 def test_a_queen_restarts_with_its_command_after_further_backups(start_cluster, tmp_path):
