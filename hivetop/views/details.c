@@ -123,7 +123,7 @@ static void draw_consensus(struct page *page, const struct view *view, const str
         tasks->pending + tasks->assigned, tasks->running, tasks->succeeded, tasks->failed, tasks->lost);
     if (tasks->held)
         draw_field(page, "held", STYLE_WARNING,
-                   "%" PRId64 " tasks from a backup; 'hive tasks release --all' starts them", tasks->held);
+                   "%" PRId64 " tasks from a backup; 'hive status' names the next step", tasks->held);
 }
 
 /* The same for another system, as far as it is reported. */
