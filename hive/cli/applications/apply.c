@@ -47,7 +47,7 @@ struct apply {
     cJSON *others; /* the unfinished tasks of the application that no step has */
     cJSON *report;
     cJSON *data; /* the answer to GET /data, once an entry has needed it */
-    bool has_changed;
+    bool has_changed, has_shortfall;
 };
 
 #define AT(member) .offset = offsetof(struct apply, member)
@@ -499,6 +499,7 @@ static enum hive_exit dismiss_jobs(struct apply *apply, const char *state, bool 
 static enum hive_exit bring_up(struct apply *apply)
 {
     size_t count = apply->application.count;
+    apply->wait.has_shortfall = &apply->has_shortfall;
     enum hive_exit result = find_unfinished(apply);
     for (size_t i = 0; i < count && !result; i++)
         result = plan(apply, &apply->application.entries[i], &apply->steps[i]);
@@ -519,7 +520,8 @@ static enum hive_exit bring_up(struct apply *apply)
     if (!result && apply->must_wait && !apply->is_dry)
         result = check_data_of_jobs(apply);
     if (!result && apply->must_wait && !apply->is_dry && !apply->cli.json)
-        printf("%s is ready\n", apply->application.name);
+        printf("%s %s\n", apply->application.name,
+               apply->has_shortfall ? "runs, but not as wanted: see 'hive apps'" : "is ready");
     return result;
 }
 

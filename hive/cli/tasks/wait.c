@@ -71,6 +71,11 @@ static bool seems_settled(const struct cli_wait *wait, const struct hive_task *s
     return *result != HIVE_EXIT_OK || (is_up && !service->outdated && !has_surplus);
 }
 
+static bool is_late(const struct cli_wait *wait)
+{
+    return wait->deadline_ms && hive_clock_monotonic_ms() >= wait->deadline_ms;
+}
+
 /* True if all instances stay up and none is outdated, or this will not happen: then `*result` is an error.
  * If a later change is the reason, it is CONFLICT: scripts roll back after FAILED, which would undo it. */
 static bool is_settled(struct cli_wait *wait, const struct hive_task *service, enum hive_exit *result)
@@ -96,8 +101,11 @@ static bool is_settled(struct cli_wait *wait, const struct hive_task *service, e
             cli_failure_print_instance(wait->cli, service, service->revision);
         return true;
     }
-    if (is_in(service, "steady") || is_in(service, "draining") || is_in(service, "spreading") ||
-        (is_in(service, "stopping") && wait->goal != CLI_GOAL_SCALED))
+    bool is_up = is_in(service, "steady") || is_in(service, "draining") || is_in(service, "spreading") ||
+                 (is_in(service, "stopping") && wait->goal != CLI_GOAL_SCALED);
+    /* An instance that is up may not listen yet. The leader gives it a few seconds for that. */
+    bool is_opening_ports = strcmp(service->shortfall, "starting") == 0;
+    if (is_up && (!is_opening_ports || is_late(wait)))
         return true;
     show_progress(wait, service);
     return false;
@@ -209,6 +217,17 @@ static void warn_of_ports(const struct cli *cli, const cJSON *task)
     cJSON_Delete(list);
 }
 
+/* The exit status stays 0, since it only promises that the instances are up. */
+static void warn_of_shortfall(const struct cli_wait *wait, const struct hive_task *service)
+{
+    if (!service->is_service || !*service->shortfall || strcmp(service->shortfall, "changing") == 0)
+        return;
+    cli_fail(HIVE_EXIT_OK, "warning: %s is %s: %s", cli_task_name(service), service->shortfall,
+             service->progress);
+    if (wait->has_shortfall)
+        *wait->has_shortfall = true;
+}
+
 enum hive_exit cli_wait_for_goal(struct cli_wait wait, const char *id)
 {
     const struct cli *cli = wait.cli;
@@ -224,9 +243,9 @@ enum hive_exit cli_wait_for_goal(struct cli_wait wait, const char *id)
             wait.update = first = cJSON_Duplicate(json, true);
         if (result == HIVE_EXIT_OK && wait.goal != CLI_GOAL_ENDED)
             result = follow_revision(&wait, json, &task);
+        bool was_late = is_late(&wait); /* first, so that is_reached sees it, too */
         bool is_over = result != HIVE_EXIT_OK || is_reached(&wait, &task, &result);
-        bool is_late = wait.deadline_ms && hive_clock_monotonic_ms() >= wait.deadline_ms;
-        if (wait.has_failed && result != HIVE_EXIT_CONFLICT && (is_over || is_late)) {
+        if (wait.has_failed && result != HIVE_EXIT_CONFLICT && (is_over || was_late)) {
             result = HIVE_EXIT_FAILED;
             is_over = true;
         }
@@ -235,6 +254,8 @@ enum hive_exit cli_wait_for_goal(struct cli_wait wait, const char *id)
             if (strcmp(task.obstacle, "port") == 0)
                 result = cli_fail(HIVE_EXIT_INCOMPLETE, "%s: %s: free it, or publish another one",
                                   cli_task_name(&task), task.progress);
+            else
+                warn_of_shortfall(&wait, &task);
         }
         if (*task.id)
             snprintf(name, sizeof name, "%s", cli_task_name(&task));
@@ -245,7 +266,7 @@ enum hive_exit cli_wait_for_goal(struct cli_wait wait, const char *id)
         /* The change was made, so no exit status may suggest that it was not. */
         if (is_over && result != HIVE_EXIT_UNAVAILABLE)
             break;
-        if (is_late) {
+        if (was_late) {
             result = cli_fail(
                 HIVE_EXIT_PENDING,
                 "the change of %s was accepted, but is not complete after %g s%s: see 'hive tasks %s'", name,

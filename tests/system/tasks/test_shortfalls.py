@@ -102,6 +102,34 @@ def test_an_instance_that_drones_cannot_reach_counts_before_any_client(start_clu
     await_verdict(cluster, None, "WELL")
 
 
+def apply_service(cluster, tmp_path, service, status=0):
+    (tmp_path / "hive.yaml").write_text(json.dumps({"name": "shop", "services": {"web": service}}))
+    return hive(cluster, "apply", tmp_path / "hive.yaml", "--wait", status=status)
+
+
+def test_an_application_is_ready_only_once_its_published_port_works(start_cluster, tmp_path):
+    cluster = start_cluster(queens=1)
+    start_drone(cluster)
+    service = {"command": [sys.executable, "-S", "-c", SERVER, "127.0.0.2"], "publish": {"http": free_port()}}
+    said = apply_service(cluster, tmp_path, service)
+    assert "is ready" not in said and "web is unreached" in said and "shop runs, but not as wanted" in said
+    service["command"][-1] = "127.0.0.1"
+    apply_service(cluster, tmp_path, service)
+    await_verdict(cluster, None, "WELL")
+    assert apply_service(cluster, tmp_path, service) == "web: unchanged\nshop is ready\n"
+
+
+def test_an_application_is_not_ready_between_the_crashes_of_a_service(start_cluster, tmp_path):
+    cluster, works = start_cluster(queens=1), tmp_path / "works"
+    start_drone(cluster)
+    service = {"command": ["sh", "-c", f"test -e {works} && exec sleep 600"]}
+    assert "does not stay up" in apply_service(cluster, tmp_path, service, status=1)
+    works.touch()
+    await_(lambda: json.loads(hive(cluster, "tasks", "web", "--json"))["phase"] == "steady", "it is up", 2 * PATIENCE_S)
+    said = apply_service(cluster, tmp_path, service)
+    assert "is ready" not in said and "web is failing" in said
+
+
 @needs_hosts
 def test_a_firewall_between_drones_counts_until_it_is_opened(start_cluster):
     with open_network(2) as network:
