@@ -26,6 +26,7 @@ def do(cluster, *arguments):
 
 @pytest.fixture
 def home():
+    """Tests name it before start_cluster, so that it is removed only after the drones have stopped."""
     with tempfile.TemporaryDirectory(dir="/tmp") as directory:
         os.chmod(directory, 0o777)
         yield pathlib.Path(directory)
@@ -83,7 +84,7 @@ def decorate(path, kinds, mode):
     path.chmod(mode)
 
 
-def test_modes_acls_and_attributes_are_kept(start_cluster, home):
+def test_modes_acls_and_attributes_are_kept(home, start_cluster):
     try:
         decorate(pathlib.Path(tempfile.mkdtemp(dir=home)), "acl attributes", 0o700)
     except OSError:
@@ -111,7 +112,7 @@ def test_modes_acls_and_attributes_are_kept(start_cluster, home):
 
 
 @pytest.mark.needs("root")
-def test_files_that_only_root_can_read_are_verified(start_cluster, home):
+def test_files_that_only_root_can_read_are_verified(home, start_cluster):
     cluster = start(start_cluster, home, as_root=True)
     subprocess.run("mkdir -p a/b; echo text > a/b/c; ln -s / a/link; chmod 200 file; chmod 0 a/b/c a/b; chmod 300 a",
                    shell=True, check=True, cwd=files(cluster, home))
@@ -121,7 +122,7 @@ def test_files_that_only_root_can_read_are_verified(start_cluster, home):
 
 
 @pytest.mark.needs("root")
-def test_files_of_the_user_of_a_container_stay_writable_for_it(start_cluster, home):
+def test_files_of_the_user_of_a_container_stay_writable_for_it(home, start_cluster):
     cluster = start(start_cluster, home)
     subprocess.run("mkdir uploads; touch uploads/a; chmod -R go=rX uploads; chown -R 54321:54321 uploads; chmod 600 file",
                    shell=True, check=True, cwd=files(cluster, home))
@@ -132,7 +133,7 @@ def test_files_of_the_user_of_a_container_stay_writable_for_it(start_cluster, ho
 
 
 @pytest.mark.needs("root")
-def test_private_files_of_another_user_need_a_drone_that_is_root(start_cluster, home):
+def test_private_files_of_another_user_need_a_drone_that_is_root(home, start_cluster):
     cluster = start(start_cluster, home, as_root=True)
     root = files(cluster, home)
     root.chmod(0o777)
