@@ -54,6 +54,7 @@ def records(lab):
     for entry in data["directories"]:
         if entry["name"].endswith("db.1"):
             del entry["generation"], entry["task"], entry["busy"]
+            entry.pop("copy_generation", None)
     return {"data": data, "failed_runs": failed_runs(lab)}
 
 
