@@ -250,7 +250,7 @@ static void on_heartbeat(struct hive_http_response *response, void *context)
         memcpy(drone->table.unreached, report.features.unreached, sizeof report.features.unreached);
         control_run_by(controller, publisher_due_ms(controller->publisher));
         if (was_suspect)
-            scheduler_wake(&controller->scheduler, drone);
+            scheduler_drone_returned(&controller->scheduler, drone);
         has_news = was_suspect || scheduler_has_homeless(&controller->scheduler);
         struct running running = {.health = &report.health, .controller = controller, .drone = drone};
         queen_read(controller->config.queen, true, take_running, &running); /* calls back at once */

@@ -266,6 +266,14 @@ void scheduler_wake(struct scheduler *scheduler, struct live_drone *drone)
     }
 }
 
+void scheduler_drone_returned(struct scheduler *scheduler, struct live_drone *drone)
+{
+    struct scheduler_item *item;
+    LIST_FOREACH(item, &drone->tasks, on_drone)
+        item->is_up = false;
+    scheduler_wake(scheduler, drone);
+}
+
 void scheduler_ask(struct scheduler *scheduler, const struct live_drone *drone, uint64_t task)
 {
     struct scheduler_item *item = scheduler_find(scheduler, task);

@@ -122,8 +122,11 @@ void scheduler_take(struct scheduler *scheduler, uint64_t number, const struct f
 
 /* The drone of the task is gone. */
 void scheduler_leave_drone(struct scheduler *scheduler, struct scheduler_item *item);
-/* The drone answers again, or its drain has begun or ended: its tasks and their services are due. */
+/* The drone's tasks and their services are due, as when its drain has begun or ended. */
 void scheduler_wake(struct scheduler *scheduler, struct live_drone *drone);
+/* The same for a suspect drone that answers again. Its programs may have ended meanwhile, so each is up only
+ * after its next report. */
+void scheduler_drone_returned(struct scheduler *scheduler, struct live_drone *drone);
 /* The drone reports that the task has changed: its state is requested at once. */
 void scheduler_ask(struct scheduler *scheduler, const struct live_drone *drone, uint64_t task);
 
