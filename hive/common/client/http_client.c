@@ -15,6 +15,7 @@
 #include <sys/socket.h>
 #include <uv.h>
 
+#include "base/broken_pipe.h"
 #include "client/foreign_http.h"
 #include "client/http_withdraw.h"
 #include "client/names.h"
@@ -140,7 +141,11 @@ static void initialise_curl(void)
 {
     if (curl_global_init(CURL_GLOBAL_DEFAULT))
         abort(); /* out of memory */
-    const char *library = curl_version_info(CURLVERSION_NOW)->ssl_version;
+    const curl_version_info_data *version = curl_version_info(CURLVERSION_NOW);
+    /* With curl 7.81, but not with 7.88, a TLS connection that the server has closed can raise SIGPIPE. */
+    if (version->version_num < 0x075800)
+        broken_pipe_spare_sockets();
+    const char *library = version->ssl_version;
     if (library && strncmp(library, "OpenSSL/", strlen("OpenSSL/")) == 0)
         *(void **)&control_openssl = dlsym(RTLD_DEFAULT, "SSL_CTX_ctrl");
 }
