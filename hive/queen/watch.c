@@ -281,8 +281,9 @@ struct position {
     bool is_deletion;
 };
 
-/* Returns the event at this position, and moves to the next one. The event may point to `key`. */
-static struct watch_event take(const struct watch_hub *hub, struct position *at, char key[HIVE_KEY_BYTES])
+/* Returns the event at this position, and moves to the next one. The event may point to `key`, which has
+ * HIVE_KEY_BYTES. Declared as an array, it causes a false warning of GCC 11. */
+static struct watch_event take(const struct watch_hub *hub, struct position *at, char *key)
 {
     const struct stored_event *stored = *slot(hub, at->slot);
     struct watch_event event = {.type = stored->type,
