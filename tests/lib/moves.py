@@ -22,7 +22,7 @@ esac
 """
 # Records each start and end in its data, and outside.
 SERVICE = """note() { echo $1 >> "$HIVE_DATA/log"; echo $1 >> "$0/log"; }
-trap 'gate stopping; note end; exit' TERM; note start; while :; do sleep 600 & wait; done"""
+trap 'gate stopping; note end; exit' TERM; note start; while :; do sleep 1 & wait; done"""
 
 
 def contents(root):

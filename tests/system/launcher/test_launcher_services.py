@@ -10,9 +10,9 @@ from cluster import HIVE, PATIENCE_S, await_
 from launched import LAUNCHER
 from processes import is_alive
 
-# After SIGTERM, it needs until the file "go" appears.
+# After SIGTERM, it needs until the file "go" appears. Its children are short: one that is born during the stop gets no signal.
 SLOW = """trap 'touch "$0/stopping"; until [ -e "$0/go" ]; do sleep 0.05; done; touch "$0/saved"; exit' TERM
-echo $$; while :; do sleep 600 & wait; done"""
+echo $$; while :; do sleep 1 & wait; done"""
 
 
 def start_service(state, *arguments):

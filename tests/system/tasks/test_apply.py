@@ -216,7 +216,8 @@ def test_down_stops_together_what_nothing_depends_on(start_cluster, tmp_path):
     cluster.await_drones(start_drone(cluster))
 
     def service(name, ending):
-        script = f"cd {tmp_path}; trap 'touch {name}.signal; {ending}; touch {name}.end; exit' TERM; touch {name}; sleep 600 & wait"
+        script = f"cd {tmp_path}; trap 'touch {name}.signal; {ending}; touch {name}.end; exit' TERM; touch {name}; "
+        script += "while :; do sleep 1 & wait; done"
         return {"command": ["sh", "-c", script], "stop_grace_period": "10m"}
 
     services = {name: service(name, f"until test -e {other}.signal; do sleep 0.1; done") for name, other in ("ab", "ba")}

@@ -12,7 +12,7 @@ from virtual_clock import VirtualClock
 
 # Prints what has happened in its directory so far.
 DATABASE = """cd "$0" || exit; trap 'sleep 0.2; echo end >> log; exit' TERM
-echo start >> log; cat log; while :; do sleep 600 & wait; done 2>/dev/null"""
+echo start >> log; cat log; while :; do sleep 1 & wait; done 2>/dev/null"""
 RUN = ["run", "--name", "db", "--data", "--replicas", "1"]
 PROGRAM = ["--", "sh", "-c", DATABASE, "$HIVE_DATA"]
 
