@@ -49,6 +49,14 @@ while True:
 """
 
 
+@pytest.fixture(scope="module", autouse=True)
+def built_releases():
+    """Before the time limit of a test begins, since one needs them all."""
+    for release in RELEASES:
+        if release >= V1_1:
+            release.build()
+
+
 class Shop:
     """Three queens and two drones of a release, with the application and a record of what it should have done."""
 
