@@ -114,3 +114,9 @@ class Writer:
 def keys_at(cluster, queen):
     """The keys of a Writer that this queen has in its own state."""
     return {entry["key"] for entry in cluster.entries("w", queen)}
+
+
+def move(node, address=None):
+    """Gives a node that does not run another address."""
+    old, node.address = node.address, address or f"127.0.0.1:{free_port()}"
+    node.arguments[node.arguments.index(old)] = node.address

@@ -5,19 +5,13 @@ import os
 import shutil
 
 import pytest
-from cluster import PATIENCE_S, await_, free_port
+from cluster import PATIENCE_S, await_
 from hosts import needs_hosts, open_network
 from machines import Machine, commands
-from members import Writer, await_kind, identity, keys_at, members, new_queen, verb_ok, wipe
+from members import Writer, await_kind, identity, keys_at, members, move, new_queen, verb_ok, wipe
 from programs import alive, await_program, run, start_drone, verb
 from releases import V1_2
 from terminal import HIVETOP
-
-
-def move(node, address=None):
-    """Gives a node that does not run another address."""
-    old, node.address = node.address, address or f"127.0.0.1:{free_port()}"
-    node.arguments[node.arguments.index(old)] = node.address
 
 
 def await_addresses(cluster, ids):

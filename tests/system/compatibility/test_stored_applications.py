@@ -5,10 +5,11 @@ import re
 import types
 
 import pytest
-from cluster import BUILD, HIVE, await_, free_port
+from cluster import BUILD, HIVE, await_
 from data_apps import WAIT, application, await_starts, do, listing, run_alone
 from lab import Lab, assert_contains
 from launched import State
+from members import move
 from processes import releasing_ports
 from programs import await_program, run, start_drone
 from releases import RELEASES, V1_2, V1_3, each_release
@@ -133,13 +134,6 @@ def test_a_whole_backup_is_restored(state, release):
     new.stop()
 
 
-def move(drone):
-    """Starts a drone that does not run at another address."""
-    old, drone.address = drone.address, f"127.0.0.1:{free_port()}"
-    drone.arguments[drone.arguments.index(old)] = drone.address
-    drone.start()
-
-
 @each_release(since=V1_3)
 @pytest.mark.parametrize("place", ["log", "snapshot"])
 def test_a_moved_drone_and_inherited_data_stay(start_cluster, release, place):
@@ -162,6 +156,7 @@ def test_a_moved_drone_and_inherited_data_stay(start_cluster, release, place):
 
     drone.kill()
     move(drone)
+    drone.start()
     before = known()
     if place == "snapshot":
         assert queen.call("GET", "/snapshot").status == 200
@@ -170,5 +165,6 @@ def test_a_moved_drone_and_inherited_data_stay(start_cluster, release, place):
     queen.restart()
     assert cluster.task(job)["drone"] == drone.address
     move(drone)
+    drone.start()
     assert known() == before and before[:2] == (True, 1)
     assert await_starts(cluster, ["alone", "shop"]) == folder
