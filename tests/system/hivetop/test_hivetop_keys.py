@@ -249,28 +249,30 @@ def test_an_answer_counts_as_soon_as_the_question_is_shown(start_local, open_ter
 
 def test_the_second_click_of_two_is_no_answer(start_local, open_terminal):
     """The question about a signal appears under the pointer, its answers where the signals were."""
-    cluster = start_local(queens=3, drones=0)
+    cluster = start_local(queens=1, drones=1)
     terminal = open_terminal(cluster.environment)
     terminal.start()
-    terminal.await_queens(3)
+    terminal.await_queens(1)
+    terminal.select("d1")  # the question about a queen is wider if it is the leader
 
     def click_signal(column, times):
-        terminal.press("g", "F9")
-        terminal.await_text("Send to q1")
+        terminal.press("F9")
+        terminal.await_text("Send to d1")
         row = next(i for i, line in enumerate(terminal.lines()) if "SIGSTOP" in line)
         column = column or terminal.lines()[row].index("SIGSTOP")
         for _ in range(times):
             terminal.point(column, row)
-        terminal.await_text(r"Pause q1 .*\?")
+        terminal.await_text(r"Pause d1 .*\?")
         return row
 
     row = click_signal(None, 1)
     assert "[ No (n) ]" in terminal.lines()[row]
     yes = terminal.lines()[row].index("Yes")
     terminal.press("Escape")
+    terminal.await_text("canceled: d1 was not changed")
     click_signal(yes, 2)
     terminal.press("Escape")
-    terminal.await_text("canceled: q1 was not changed")
+    terminal.await_text("canceled: d1 was not changed")
 
 
 def test_read_only_refuses_all_that_changes(start_local, open_terminal):
