@@ -140,7 +140,7 @@ def test_the_end_of_the_launcher_is_shown(start_local, open_terminal):
 
 def test_a_queen_that_ends_with_an_error_shows_the_reason(start_local, open_terminal):
     cluster = start_local(queens=3, drones=0)
-    terminal = open_terminal(cluster.environment, columns=120)
+    terminal = open_terminal(cluster.environment, columns=120, rows=50)  # the events of split votes come after it
     terminal.start()
     terminal.await_queens(3)
     shutil.rmtree(cluster.nodes()["q3"]["data_directory"])
