@@ -295,13 +295,15 @@ class Cluster:
         arguments += self.queen_options + (["--queen-list", *others] if others else [])
         return self._node(name, "queen", addresses[index], arguments, self.directory, self.environment)
 
-    def add_drone(self, *options):
+    def add_drone(self, *options, wrapper=(), program=None):
         index = len(self.drones)
         name, address = f"d{index + 1}", self._address(index, 5001)
         arguments = [part for queen in self.queens for part in ("--queen-host", queen.address)]
         arguments += ["--listen", address, *self.drone_options, *options]
         node = self._node(name, "drone", address, arguments, self.directory, self.environment)
         node.host = self.hosts[index] if index < len(self.hosts) else None
+        node.wrapper += wrapper
+        node.program = program or node.program
         self.drones.append(node)
         node.start()
         return node

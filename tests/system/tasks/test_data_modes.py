@@ -11,7 +11,7 @@ import subprocess
 import tempfile
 
 import pytest
-from cluster import HIVE, await_
+from cluster import HIVE
 from containers import ENGINE_ARGS, import_image, needs_podman, open_engine
 from programs import start_drone, verb
 
@@ -33,15 +33,11 @@ def home():
 
 
 def add_drone(cluster, home, name, as_root=False):
-    drone = cluster.add_drone("--allow=exec", f"--name={name}", "--register-interval=200ms", f"--data-dir={home / name}")
+    as_nobody = {}
     if os.geteuid() == 0 and not as_root:
-        cluster.await_drones()
-        drone.terminate()
-        shutil.rmtree(home / name)
-        drone.wrapper = ["setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups"]
-        drone.program = shutil.copy(HIVE, home / f"hive-{name}")
-        drone.start()
-    await_(lambda: verb(cluster, "drones", "--json").stdout.count(name.encode()) and (home / name).exists(), "it is up")
+        as_nobody = {"wrapper": ["setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups"],
+                     "program": shutil.copy(HIVE, home / f"hive-{name}")}
+    cluster.add_drone("--allow=exec", f"--name={name}", "--register-interval=200ms", f"--data-dir={home / name}", **as_nobody)
     cluster.await_drones()
 
 
