@@ -217,7 +217,7 @@ def test_logs_end_although_the_program_writes_faster_than_they_are_read(cluster)
     cluster.await_task(identity, "running")
     await_(lambda: json.loads(call(cluster.drones[0].address, "GET", f"/tasks/{identity}/output").body)["from"], "it is long")
     result = verb(cluster, "logs", identity)
-    assert result.returncode == 0 and result.stdout and result.stderr.count(b"missing") in (1, 2)
+    assert result.returncode == 0 and result.stdout and b"bytes are missing" in result.stderr
     result = verb(cluster, "logs", "-n", "1", identity)
     assert (result.returncode, result.stdout, result.stderr) == (0, b"y\n", b""), "nothing of the last line is missing"
     assert verb(cluster, "stop", identity).returncode == 0
