@@ -125,6 +125,7 @@ def test_run_reads_the_rest_of_an_attempt_once_its_drone_is_back(start_cluster, 
     environment = {**os.environ, "HIVE_CONNECT": cluster.queens[0].address, "HIVE_TOKEN": TOKEN}
     with subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as reader:
         assert reader.stdout.readline() == b"begin\n"
+        await_(lambda: b"running" in verb(cluster, "tasks", "job").stdout, "the queen knows of the start")
         drone.kill()
         assert any(b"cannot read" in line for line in reader.stderr)
         reader.send_signal(signal.SIGSTOP)
