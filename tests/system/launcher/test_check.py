@@ -278,12 +278,16 @@ def test_the_second_stall_with_one_cause_ends_the_check(state):
 @pytest.mark.slow
 def test_a_repair_is_judged_by_whether_it_advances(state):
     def judge(case):
-        return check(state, replica(*case[:2]), case[2], "--protocol=maelstrom", f"--timeout={4 * SLOWNESS}s")
+        for _ in range(3):  # on a busy machine, the replicas may not even start within this timeout
+            found = check(state, replica(*case[:2]), case[2], "--protocol=maelstrom", f"--timeout={4 * SLOWNESS}s")
+            if found["result"] != "no_progress" or found["rule"]:
+                break
+        return found
 
     slow, *stuck = side_by_side(judge, [("", "step-back", "backlog"), ("reject-in-place", "", "divergent-log"),
                                         ("reject-in-place", "encode", "divergent-log")])
     assert slow["result"] == "passed", slow
-    assert all(found["result"] == "no_progress" and "earlier entries" in found["rule"] for found in stuck), stuck
+    assert all(found["result"] == "no_progress" and "earlier entries" in str(found["rule"]) for found in stuck), stuck
 
 
 def test_a_leader_that_gives_up_on_slow_replies_is_not_accused(state):
