@@ -252,8 +252,8 @@ def test_scenarios_run_side_by_side(state):
 
 
 def test_a_program_with_fixed_ports_is_not_accused(state):
-    program = changed_skeleton("self.network = network", f"""self.network, self.port = network, socket.socket(socket.AF_UNIX)
-        self.port.bind("\\0{state.home}" + network.me)""")
+    ready = 'self.reply(init, type="init_ok")'
+    program = changed_skeleton(ready, f'self.port = socket.socket(socket.AF_UNIX); self.port.bind("\\0{state.home}" + self.me); {ready}')
     results, report = check_all(state, program, "--only=no-faults", "--repeat=4", "--jobs=3")
     assert results == ["passed"] * 4 and "fixed ports" in report["warnings"][0], report
 
