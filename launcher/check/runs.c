@@ -127,7 +127,7 @@ static void take_verdict(struct plan *plan, size_t index)
     struct slot *slot = &plan->slots[index];
     struct verdict *verdict = &run->verdict;
     bool is_failure = verdict_is_failure(verdict), is_stall = verdict->kind == VERDICT_NO_PROGRESS;
-    bool may_have_collided = is_failure && (!verdict->acknowledged || verdict->was_killed);
+    bool may_have_collided = is_failure && (!verdict->acknowledged || verdict->may_lack_resources);
     bool was_crowded = slot->busy_samples > slot->samples / 2;
     if (slot->had_company && (may_have_collided || (is_stall && was_crowded))) {
         if (may_have_collided)

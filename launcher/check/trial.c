@@ -222,7 +222,8 @@ static void on_exited(void *context, int replica, int status)
     if (trial_is_over(trial))
         return;
     trial->has_crashed = true;
-    trial->was_killed = WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL;
+    bool was_killed = WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL;
+    trial->may_lack_resources = was_killed || network_replica(trial->network, replica).sent == 0;
     if (WIFSIGNALED(status))
         trial_give_up(trial, replica, "r%d ended by signal %d (%s)", replica + 1, WTERMSIG(status),
                       strsignal(WTERMSIG(status)));

@@ -121,8 +121,9 @@ struct trial {
     /* Why the trial ended early, or empty; and the replica that caused it, or REPLICA_NONE. */
     char trouble[TRIAL_TEXT];
     int culprit;
-    /* It has ended by itself; and that was by SIGKILL, as for a lack of memory. */
-    bool has_crashed, was_killed;
+    /* It has ended by itself; and that was by SIGKILL, as for a lack of memory, or before its first message
+     * to another replica, as if its port is in use. */
+    bool has_crashed, may_lack_resources;
     /* The last kind of request that had to succeed. */
     enum hive_history_type required;
     /* What its stall suggests; or NULL. */

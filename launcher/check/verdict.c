@@ -227,7 +227,7 @@ void verdict_init(struct verdict *verdict, const struct scenario *scenario, stru
                                 .seed = trial->settings->seed,
                                 .acknowledged = trial->acknowledged,
                                 .was_stopped = *trial->settings->stop != 0,
-                                .was_killed = trial->was_killed,
+                                .may_lack_resources = trial->may_lack_resources,
                                 .at_us = trial_now_us(trial)};
     add_warnings(verdict, trial);
     verdict->duration_ms = verdict->at_us / 1000;

@@ -34,8 +34,8 @@ struct verdict {
     enum verdict_kind kind;
     int64_t seed, duration_ms, acknowledged;
     char *reason, *warnings[WARNING_KINDS];
-    /* The trial was ended from outside; a replica was killed from outside. */
-    bool was_stopped, was_killed;
+    /* The trial was ended from outside; a replica may have ended for a lack of memory or a port. */
+    bool was_stopped, may_lack_resources;
 
     /* The rest explains a failure: its time, and the operations and steps that led to it, in order. */
     int64_t at_us;

@@ -251,9 +251,13 @@ def test_scenarios_run_side_by_side(state):
     assert [found["seed"] for found in report["scenarios"]] == [1, 2, 3, 4]
 
 
-def test_a_program_with_fixed_ports_is_not_accused(state):
-    ready = 'self.reply(init, type="init_ok")'
-    program = changed_skeleton(ready, f'self.port = socket.socket(socket.AF_UNIX); self.port.bind("\\0{state.home}" + self.me); {ready}')
+@pytest.mark.parametrize("binds", ["True", "network.me == max(network.me, *network.others) and not time.sleep(0.5)"],
+                         ids=["at-once", "after-the-others-serve"])
+def test_a_program_with_fixed_ports_is_not_accused(state, binds):
+    program = changed_skeleton("self.network = network", f"""self.network, self.port = network, socket.socket(socket.AF_UNIX)
+        import time
+        if {binds}:
+            self.port.bind("\\0{state.home}" + network.me)""")
     results, report = check_all(state, program, "--only=no-faults", "--repeat=4", "--jobs=3")
     assert results == ["passed"] * 4 and "fixed ports" in report["warnings"][0], report
 
