@@ -23,13 +23,15 @@ WATCHDOG_MS = 100 * SLOWNESS
 
 
 class Manager:
-    """Receives what one node reports."""
+    """Receives what one node reports. The socket holds only ten messages, so a watchdog soon displaces all others."""
 
-    def __init__(self, node, path):
+    def __init__(self, node, path, has_watchdog=False):
         self.socket = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
         self.socket.bind("\0" + path[1:] if path[0] == "@" else path)
         self.socket.settimeout(PATIENCE_S)
-        node.environment = {**node.environment, "NOTIFY_SOCKET": path, "WATCHDOG_USEC": str(1000 * WATCHDOG_MS)}
+        node.environment = {**node.environment, "NOTIFY_SOCKET": path}
+        if has_watchdog:
+            node.environment["WATCHDOG_USEC"] = str(1000 * WATCHDOG_MS)
         self.lines = []
         self.next = 0
 
@@ -87,7 +89,7 @@ def test_a_queen_without_a_majority_does_not_wait_for_ever(watched):
     for queen in cluster.queens:
         queen.start()
     cluster.await_leader()
-    manager.await_line("READY=1")  # the socket holds only a few messages
+    manager.await_line("READY=1")
     cluster.stop()
     manager.await_line("STOPPING=1")
     cluster.queens[0].start()
@@ -133,7 +135,7 @@ def test_the_watchdog_also_works_for_process_1_of_a_container(start_cluster, tmp
     [queen] = start_cluster(queens=1).queens
     queen.wrapper = [*as_process_1(), "env", "WATCHDOG_PID=1"]
     queen.kill()
-    manager = Manager(queen, f"@{tmp_path}")
+    manager = Manager(queen, f"@{tmp_path}", has_watchdog=True)
     queen.start()
     with manager.socket:
         assert manager.await_line("WATCHDOG=1")
@@ -145,7 +147,7 @@ def test_the_watchdog_hears_of_the_event_loop(start_cluster, tmp_path):
     cluster = start_cluster(queens=1)
     drone = cluster.add_drone()
     drone.kill()
-    manager = Manager(drone, f"@{tmp_path}")
+    manager = Manager(drone, f"@{tmp_path}", has_watchdog=True)
     drone.start()
     manager.await_line("READY=1")
     for _ in range(3):
@@ -166,7 +168,7 @@ def test_programs_of_a_node_do_not_report_for_it(start_cluster, tmp_path):
     queen = cluster.queens[0]
     queen.kill()
     (tmp_path / "seen").unlink(missing_ok=True)
-    with Manager(queen, str(tmp_path / "notify")).socket:
+    with Manager(queen, str(tmp_path / "notify"), has_watchdog=True).socket:
         queen.start()
         seen = await_(lambda: (tmp_path / "seen").read_text(), "the program has started")
     assert "PATH=" in seen and "NOTIFY_SOCKET" not in seen and "WATCHDOG" not in seen
