@@ -13,6 +13,7 @@ import pytest
 from cluster import BUILD, HIVE, PATIENCE_S, TOKEN, await_, free_port, hive
 
 OK, FAILED, USAGE, UNAVAILABLE, UNKNOWN, NOT_FOUND, CONFLICT, BROKEN, INCOMPLETE, PENDING = range(10)
+BRIEFLY = "--timeout=2s"  # it is to expire, but only after the nodes have answered
 
 
 def environment(**changes):
@@ -302,7 +303,7 @@ def test_wait_does_not_count_a_drone_that_was_just_killed(start_cluster):
     wait = ("wait", "--connect", cluster.await_leader().address, "--drones")
     assert hive(*wait, "2", environment=cluster.environment).returncode == OK
     cluster.drones[0].kill()
-    waiting = hive(*wait, "2", "--timeout", "1.5s", environment=cluster.environment)
+    waiting = hive(*wait, "2", BRIEFLY, environment=cluster.environment)
     assert waiting.returncode == UNAVAILABLE and b"of 2 drones" in waiting.stderr
     assert hive(*wait, "1", environment=cluster.environment).returncode == OK
 
@@ -324,9 +325,9 @@ def test_a_script_waits_for_queens_and_removes_all_keys(start_cluster):
     connect = ("--connect", cluster.await_leader().address)
     assert hive("wait", "--queens", "3", *connect, environment=cluster.environment).returncode == OK
     follower.kill()
-    waiting = hive("wait", "--queens", "3", "--timeout", "0.1", *connect, environment=cluster.environment)
+    waiting = hive("wait", "--queens", "3", BRIEFLY, *connect, environment=cluster.environment)
     assert waiting.returncode == UNAVAILABLE and b"2 of 3 queens are ready" in waiting.stderr
-    waiting = hive("wait", "--drones", "5", "--timeout", "0.1", "--json", *connect, environment=cluster.environment)
+    waiting = hive("wait", "--drones", "5", BRIEFLY, "--json", *connect, environment=cluster.environment)
     assert json.loads(waiting.stdout)["type"].endswith("/not-ready")
     follower.start()
     assert hive("wait", "--queens", "3", *connect, environment=cluster.environment).returncode == OK
@@ -343,7 +344,7 @@ def test_a_stale_read_needs_no_leader(start_cluster):
     for other in others:
         other.kill()
     await_(lambda: last.health()["leader"] is None, "no leader is known")
-    arguments = [f"--connect={last.address}", "--timeout", "500ms", "a"]
+    arguments = [f"--connect={last.address}", BRIEFLY, "a"]
     assert hive("get", *arguments, "--stale", environment=environment()).stdout == b"1"
     result = hive("get", *arguments, environment=environment())
     assert (result.returncode, result.stdout) == (UNAVAILABLE, b"")
@@ -375,7 +376,7 @@ def test_a_task_is_submitted_and_awaited(shared, run, run_json):
 def test_a_wait_that_times_out_has_its_own_exit_status(start_cluster):
     """Scripts repeat commands that have failed. Then the task was run several times."""
     cluster = start_cluster(queens=1)
-    result = hive("submit", connect(cluster), "--wait", "--timeout", "300ms", "x", environment=environment())
+    result = hive("submit", connect(cluster), "--wait", BRIEFLY, "x", environment=environment())
     assert result.returncode == PENDING and result.stdout.startswith(b"task-"), result
     assert result.stdout.decode().strip() in result.stderr.decode()
 
@@ -440,14 +441,14 @@ def test_status_shows_dead_and_unresponsive_nodes(start_cluster):
     dead.kill()
     hanging.pause()
     start = time.monotonic()
-    result = hive("status", connect(cluster), "--timeout", "1s", environment=environment())
+    result = hive("status", connect(cluster), BRIEFLY, environment=environment())
     assert time.monotonic() - start < PATIENCE_S / 2
     assert result.returncode == OK
     lines = {line.split()[0]: line for line in result.stdout.decode().splitlines() if line}
     assert "unreachable" in lines[dead.address] and "unreachable" in lines[hanging.address]
 
     cluster.await_leader().kill()
-    result = hive("status", connect(cluster), "--timeout", "1s", environment=environment())
+    result = hive("status", connect(cluster), BRIEFLY, environment=environment())
     assert result.returncode == UNAVAILABLE
     assert b"majority" in result.stderr
 
@@ -583,24 +584,27 @@ def test_shells_can_complete_keys_tasks_and_words(shared, run):
         result = hive("--complete", *words, environment=environment(HIVE_CONNECT=addresses))
         return [line.split("\t")[0] for line in result.stdout.decode().splitlines()]
 
-    assert "offer/key" in offers("get", "off") and {task, "offered"} <= set(offers("tasks", ""))
+    def listed(*words):  # completion waits for the cluster only half a second
+        return set(await_(lambda: offers(*words), "there are offers"))
+
+    assert "offer/key" in listed("get", "off") and {task, "offered"} <= listed("tasks", "")
     shared.await_task(task)
     service = run("run", "--name", "offered-service", "--replicas", "1", "--label", "none=such", "--", "true")[1].strip()
     waiting = run("run", "--name", "offered-program", "--label", "none=such", "--", "true")[1].strip()
     offered = {"offered", "offered-service", "offered-program", task, service, waiting}
-    assert offered & set(offers("stop", "")) == offered - {"offered", task}
-    assert offered & set(offers("scale", "")) == {"offered-service", service}
+    assert offered & listed("stop", "") == offered - {"offered", task}
+    assert offered & listed("scale", "") == {"offered-service", service}
     assert offers("tasks", "release", "") == []
     assert run("stop", service, waiting)[0] == OK
     assert offers("lock", "deploy", "--", "") == offers("lock", "deploy", "") == offers("run", "--", "") == [":command"]
     assert offers("lock", "deploy", "--", "ls", "-") == offers("run", "ls", "-") == [":file"]
     assert offers("members", "") == ["add", "init", "promote", "remove", "transfer"]
     members, drones = {queen.address for queen in shared.queens}, {drone.address for drone in shared.drones}
-    assert set(offers("members", "remove", "")) == members and offers("members", "add", "") == []
-    assert drones < set(offers("drain", "")) and not members & set(offers("drain", ""))
+    assert listed("members", "remove", "") == members and offers("members", "add", "") == []
+    assert drones < listed("drain", "") and not members & listed("drain", "")
     lease = run("lease", "grant", "60")[1].strip()
-    assert lease in offers("lease", "renew", "") and offers("lease", "grant", "") == []
-    assert lease in offers("put", "--lease", "") and "offer/key" in offers("watch", "--key", "")
+    assert lease in listed("lease", "renew", "") and offers("lease", "grant", "") == []
+    assert lease in listed("put", "--lease", "") and "offer/key" in listed("watch", "--key", "")
     assert offers("snapshot", "--timeout", "1s", "save", "x") == [":file"]
     assert offers("put", "offer/key", "") == []
 
@@ -612,8 +616,8 @@ def test_completion_offers_no_key_that_a_shell_would_run(shared):
     for key in keys:
         shared.put(key, b"1")
     addresses = ",".join(queen.address for queen in shared.queens)
-    offered = hive("--complete", "get", "", environment=environment(HIVE_CONNECT=addresses)).stdout.decode().splitlines()
-    assert [key for key in keys if f"{key}\t" in offered] == ["plain/café:1"]
+    offered = await_(lambda: hive("--complete", "get", "", environment=environment(HIVE_CONNECT=addresses)).stdout, "there are offers")
+    assert [key for key in keys if f"{key}\t" in offered.decode().splitlines()] == ["plain/café:1"]
 
 
 def test_files_of_the_joined_cluster_that_may_not_be_read_are_named(tmp_path):

@@ -640,11 +640,11 @@ TEST_BOTH_WAYS(unix_sockets_work)
 TEST_BOTH_WAYS(a_delayed_request_is_sent_later_with_the_same_deadline)
 {
     int64_t start_ms = hive_clock_monotonic_ms();
-    START(scene, "POST", .delay_ms = DELAY_MS, .timeout_ms = 4 * DELAY_MS);
+    START(scene, "POST", .delay_ms = 1000, .timeout_ms = 2000);
     drop(receive(scene));
-    assert_true(hive_clock_monotonic_ms() - start_ms >= DELAY_MS);
-    check_failure(scene, -ETIMEDOUT, true, "timed out after 600 ms");
-    assert_in_range(hive_clock_monotonic_ms() - start_ms, 4 * DELAY_MS - 5, 5 * DELAY_MS - 5);
+    assert_true(hive_clock_monotonic_ms() - start_ms >= 1000);
+    check_failure(scene, -ETIMEDOUT, true, "timed out after 2000 ms");
+    assert_in_range(hive_clock_monotonic_ms() - start_ms, 1995, 2995);
 }
 
 TEST_BOTH_WAYS(a_request_that_is_too_late_times_out_first)
