@@ -181,7 +181,7 @@ def test_a_program_survives_the_failure_of_its_disk(prefix, tmp_path):
     queen = start_embedded(prefix, tmp_path, "--request-timeout", "1s")
     resource.prlimit(queen.process.pid, resource.RLIMIT_FSIZE, (50_000, 50_000))
     assert queen.call("PUT", "/kv/large", 100_000 * b"x", token=None).status in (503, 504)
-    await_(lambda: "File too large" in queen.printed()[-1], "the program has the reason")
+    await_(lambda: "File too large" in "".join(queen.printed()[-1:]), "the program has the reason")
     assert queen.call("PUT", "/kv/small", b"x", token=None).status in (503, 504)
     assert queen.terminate() == 0
     assert sum(line.startswith("failed: ") for line in queen.printed()) == 1
@@ -218,9 +218,9 @@ def test_an_embedded_queen_joins_other_machines_with_a_token(prefix, tmp_path):
         await_(lambda: first.hive("status").stdout.count(":8080") == 2, "it has joined the other queen")
         assert first.hive("put", "greeting", "hello").returncode == 0
         await_(lambda: "changed: greeting" in log.read_text(), "it reports the change")
+        await_(lambda: "joined the group" in log.read_text(), "it has the answer to its request")
         processes[1].terminate()
         assert processes[1].wait(PATIENCE_S) == 0
-        assert "joined the group" in log.read_text()
         assert "join-tokens" not in log.read_text(), "this key belongs to the cluster"
     finally:
         for process in processes:

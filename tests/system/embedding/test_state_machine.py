@@ -12,7 +12,7 @@ import threading
 import time
 
 import pytest
-from cluster import HIVE, SLOWNESS, Cluster, Unknown, await_
+from cluster import HIVE, SLOWNESS, Cluster, Unknown, await_, has_settled
 
 EXAMPLES = os.path.join(os.path.dirname(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))), "share", "examples")
 COUNTER = f"{sys.executable} {EXAMPLES}/counter.py"
@@ -31,8 +31,8 @@ def hive(cluster, *arguments):
 
 def program_of(queen):
     """The pid of its state machine program."""
-    with open(f"/proc/{queen.process.pid}/task/{queen.process.pid}/children", encoding="ascii") as file:
-        return int(file.read().split()[0])
+    children = pathlib.Path(f"/proc/{queen.process.pid}/task/{queen.process.pid}/children")
+    return int(await_(lambda: children.read_text().split(), f"{queen} has started its program")[0])
 
 
 # ---- without a program ----
@@ -189,12 +189,15 @@ def test_a_queen_whose_program_works_leads(start_cluster):
     options = ["--state-machine", f"test ! -e broken && exec {COUNTER}", "--request-timeout", "1s", *Cluster.calm_timers()]
     cluster = start_cluster(queens=3, queen_options=options)
     old = cluster.await_leader()
-    assert append(cluster, b"add x 1").json()["result"] == 1
+
+    def add(key):  # it can take longer than a request waits
+        return await_(lambda: old.call("POST", "/entries", b"add x 1", headers={"Idempotency-Key": key}).json().get("result"), key)
+
+    assert add("first") == 1
     directory = old.arguments[old.arguments.index("--data-dir") + 1]
     with open(os.path.join(directory, "state-machine", "broken"), "w", encoding="ascii"):
         os.kill(program_of(old), signal.SIGKILL)
-    again = {"headers": {"Idempotency-Key": "a"}}
-    assert await_(lambda: old.call("POST", "/entries", b"add x 1", **again).json().get("result"), "there is an answer") == 2
+    assert add("second") == 2
     assert cluster.await_leader() is not old
 
 
@@ -208,8 +211,8 @@ def test_entries_that_wait_for_a_broken_program_are_a_warning(start_cluster):
         os.kill(program_of(queen), signal.SIGKILL)
     for _ in range(68):  # their result is an error
         append(cluster, b"x" * 1_000_000)
-    warnings = await_(lambda: queen.health()["warnings"], "there is a warning")
-    assert warnings[0]["type"] == "state-machine" and "64 MB" in warnings[0]["detail"]
+    [warning] = await_(lambda: [each for each in queen.health()["warnings"] if each["type"] == "state-machine"], "it warns")
+    assert "64 MB" in warning["detail"]
     assert "state-machine: 64 MB" in hive(cluster, "status").stdout
     assert queen.call("POST", "/entries", b"get x").status == 200, "the leader's program works"
     assert hive(cluster, "members", "transfer", queen.address).returncode == 0
@@ -379,6 +382,7 @@ def test_the_way_of_an_entry_is_traced(shared):
     for queen in shared.queens:
         await_(lambda queen=queen: queen.health()["log"]["applied"] >= index, f"{queen} has applied it")
     leader = shared.await_leader()
+    await_(lambda: has_settled(leader), "all queens have confirmed it")
     steps = json.loads(hive(shared, "trace", "--json", str(index)).stdout)["steps"]
     times = {(step["queen"], step["step"], step.get("peer")): step["time_us"] for step in steps}
     assert [step["time_us"] for step in steps] == sorted(times.values())
