@@ -13,6 +13,16 @@ from programs import alive, await_program, instances_of, run, start_drone, verb
 from stoppable import stoppable
 
 
+def drain_briefly(cluster, address, timeout="0.5"):
+    """The timeout also limits each request, so the command is repeated if the leader was too slow to report any progress."""
+
+    def try_to_drain():
+        result = verb(cluster, "drain", "--wait", address, "--timeout", timeout)
+        return (result.returncode not in (3, 4, 9) or b"is not drained after" in result.stderr) and result
+
+    return await_(try_to_drain, "the leader answers in time")
+
+
 def test_a_drained_drone_gives_its_programs_to_others(cluster):
     first, second = cluster.drones[0], start_drone(cluster, "--name", "other")
     cluster.await_drones()
@@ -38,7 +48,7 @@ def test_a_drained_drone_gives_its_programs_to_others(cluster):
     third = start_drone(cluster, "--label", "a=b")
     cluster.await_task(once, "running")
     assert cluster.task(once)["drone"] == third.address
-    late = verb(cluster, "drain", third.address, "--wait", "--timeout", "1s")  # it cannot be moved
+    late = drain_briefly(cluster, third.address, "1s")  # it cannot be moved
     assert late.returncode == 9 and late.stdout.startswith(b"1 task left on "), late.stderr
     everywhere = [drone.address for drone in cluster.drones]
     assert verb(cluster, "drain", *everywhere).returncode == 0
@@ -63,15 +73,14 @@ def test_a_drone_is_drained_once_others_run_its_programs(cluster):
     healthy.touch()
     service, mark = run(cluster, "--replicas", "1", "--label", "a=b", "--check", f"test -e {healthy}", "--", "sleep", "600")
     await_(lambda: instances_of(cluster, service), "it runs")
-    drain = ["drain", "--wait", source.address, "--timeout"]
-    await_(lambda: b"keeps running, and its replacement is waiting" in verb(cluster, *drain, "0.5").stderr, "it waits")
-    assert verb(cluster, *drain, "0.5").returncode == 9
+    await_(lambda: b"keeps running, and its replacement is waiting" in drain_briefly(cluster, source.address).stderr, "it waits")
+    assert drain_briefly(cluster, source.address).returncode == 9
     healthy.unlink()
     target = start_drone(cluster, "--label", "a=b")
     await_(lambda: target.health()["running"] and alive(mark), "it has begun on the other drone")
-    assert verb(cluster, *drain, "0.5").returncode == 9
+    assert drain_briefly(cluster, source.address).returncode == 9
     healthy.touch()
-    assert verb(cluster, *drain, "1m").returncode == 0
+    assert verb(cluster, "drain", "--wait", source.address, "--timeout", "1m").returncode == 0
     assert [task["drone"] for task in instances_of(cluster, service)] == [target.address]
 
 
@@ -96,7 +105,7 @@ def test_draining_is_not_complete_until_a_moved_instance_is_confirmed_as_up(star
         else:
             assert verb(cluster, "update", service, "--", "false").returncode == 0
             await_(lambda: cluster.task(instance["id"])["stopping"], "it is being stopped")
-        assert verb(cluster, "drain", first.address, "--wait", "--timeout", f"{SLOWNESS}s").returncode == 9
+        assert drain_briefly(cluster, first.address, f"{SLOWNESS}s").returncode == 9
     finally:
         (tmp_path / "end").touch()
         second.resume()
@@ -118,22 +127,22 @@ def test_draining_is_not_complete_while_a_moved_program_fails(cluster):
     await_program(cluster, task, mark)
     await_(lambda: any(pathlib.Path(f"/proc/{pid}/cmdline").read_bytes() == b"sleep\x00600\x00" for pid in alive(mark)), "it works")
     works.unlink()
-    drain = ["drain", "--wait", cluster.task(task)["drone"], "--timeout"]
-    drained = verb(cluster, *drain, str(5 * SLOWNESS))
+    source = cluster.task(task)["drone"]
+    drained = drain_briefly(cluster, source, str(5 * SLOWNESS))
     assert drained.returncode == 1 and f"{task} fails on other drones" in drained.stderr.decode()
     await_(lambda: cluster.task(task)["restarts"] >= 3, "its history no longer has the drained drone")
-    assert verb(cluster, *drain, "2").returncode in (1, 9)
+    assert drain_briefly(cluster, source, "2").returncode in (1, 9)
 
 
 def test_draining_is_not_complete_if_a_program_exits_with_0_after_a_failed_check(cluster):
     start_drone(cluster)
     broken = pathlib.Path(cluster.directory, "broken")
     task, _ = run(cluster, "--restart", "always", "--check", f"test ! -e {broken} || no-such-program", "--", *stoppable())
-    drain = ["drain", "--wait", cluster.await_task(task, "running")["drone"], "--timeout"]
+    source = cluster.await_task(task, "running")["drone"]
     broken.touch()
-    assert verb(cluster, *drain, "2").returncode in (1, 9)
+    assert drain_briefly(cluster, source, "2").returncode in (1, 9)
     await_(lambda: cluster.task(task)["restarts"] >= 3, "it pauses for longer than a moved program must run")
-    assert verb(cluster, *drain, "4").returncode == 1
+    assert drain_briefly(cluster, source, "4").returncode == 1
 
 
 def test_a_wait_for_a_drain_that_is_undone_fails(cluster):
