@@ -68,7 +68,7 @@ def test_they_play_tasks(hive):
     assert hive.request("POST", f"/tasks/{long}/stop", {}).status == 200
     hive.await_task(long, "stopped")
     short = hive.await_task(run(hive, "sleep", "0.3"))
-    assert short["finished_at_ms"] - short["started_at_ms"] >= 250
+    assert short["finished_at_ms"] - short["submitted_at_ms"] >= 250  # the leader may learn late of its start
 
 
 def test_a_service_is_spread_and_moves_if_its_drones_are_killed(hive):
