@@ -5,7 +5,7 @@ import shutil
 import pytest
 from cluster import await_
 from data_apps import WAIT, advice, application, await_starts, await_waiting, do, folder_of, listing, starts, store_of
-from programs import start_drone
+from programs import ATTENTIVE, start_drone
 
 pytestmark = pytest.mark.cluster(queen=["--drone-lost", "60s"], drone=["--name", "old"])
 
@@ -120,7 +120,7 @@ def test_a_replaced_copy_is_reported_until_it_is_discarded(cluster, tmp_path):
 
 @pytest.mark.parametrize("is_noticed", [True, False])
 def test_the_copy_of_a_machine_that_was_away_at_a_restore_is_protected(start_cluster, tmp_path, is_noticed):
-    cluster = start_cluster(queens=1, queen_options=["--drone-suspect", "2s", "--drone-lost", "3s"])
+    cluster = start_cluster(queens=1, queen_options=ATTENTIVE)
     first = start_drone(cluster, "--name", "first")
     folder = start_shop(cluster)
     cluster.await_drones(start_drone(cluster, "--name", "second"))

@@ -5,14 +5,11 @@ import random
 import shutil
 
 import pytest
-from cluster import SLOWNESS, await_
+from cluster import await_
 from data_apps import MIGRATION, WAIT, application, await_starts, await_waiting, do, folder_of, listing, starts, store_of
-from programs import IMPATIENT, start_drone, verb
+from programs import start_drone, verb
 
-# A drone that a busy machine delays is not lost, so no start is repeated.
-TIMERS = [*IMPATIENT, "--drone-lost", f"{3 * SLOWNESS}s"]
-
-pytestmark = pytest.mark.cluster(queen=TIMERS, drone=["--name", "old"])
+pytestmark = pytest.mark.cluster(drone=["--name", "old"])
 
 
 @pytest.fixture
