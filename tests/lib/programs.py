@@ -4,6 +4,7 @@ its processes."""
 import itertools
 import json
 import os
+import shutil
 import subprocess
 
 from cluster import SLOWNESS, TOKEN, await_, has_heard, hive
@@ -60,9 +61,14 @@ def remove_control_group(path):
     await_(lambda: not os.path.isdir(path) or not os.rmdir(path), f"{path} is empty")
 
 
+def remove_while_in_use(path):
+    """A node may create or rename a file in the directory meanwhile."""
+    await_(lambda: shutil.rmtree(path, ignore_errors=True) or not os.path.exists(path), f"{path} is removed")
+
+
 def await_program(cluster, identity, mark, count=1):
     cluster.await_task(identity, "running")
-    return await_(lambda: len(alive(mark)) >= count and alive(mark), f"{count} processes of {identity} run")
+    return await_(lambda: len(pids := alive(mark)) >= count and pids, f"{count} processes of {identity} run")
 
 
 def instances_of(cluster, service):

@@ -3,7 +3,6 @@
 import contextlib
 import fcntl
 import os
-import shutil
 import signal
 import subprocess
 import termios
@@ -13,6 +12,7 @@ import pytest
 from cluster import HIVE, PATIENCE_S, await_, call, free_port
 from launched import LAUNCHER
 from processes import is_alive
+from programs import remove_while_in_use
 
 
 @contextlib.contextmanager
@@ -135,10 +135,11 @@ def test_a_queen_ends_when_its_data_directory_is_removed(tmp_path, part):
     try:
         await_(lambda: call(address, "GET", "/healthz").json()["status"] == "READY", "it leads")
         if part == "all":
-            shutil.rmtree(data)
+            remove_while_in_use(data)
         else:
             next(data.glob("segment-*")).rename(tmp_path / "elsewhere")
-            call(address, "PUT", "/kv/a", b"1")
+            with contextlib.suppress(ConnectionError):  # it may end before it answers
+                call(address, "PUT", "/kv/a", b"1")
         output = queen.communicate(timeout=PATIENCE_S)[1]
     finally:
         queen.kill()
@@ -149,7 +150,7 @@ def test_a_cluster_ends_when_its_directory_is_removed(state):
     """64 queens continued for an hour, and no tool could find them."""
     state.order("--detach", "--queens", "3", "--drones", "1")
     pids = [state.ledger()["launcher"]["pid"], *state.pids()]
-    shutil.rmtree(state.path("hive-a"))
+    remove_while_in_use(state.path("hive-a"))
     await_(lambda: not any(map(is_alive, pids)), "all have ended")
     assert state.clusters() == []
 

@@ -13,8 +13,22 @@ import time
 import pytest
 from cluster import PATIENCE_S, SLOWNESS, TOKEN, await_, call, hive
 from processes import is_alive
-from programs import IMPATIENT, alive, await_program, run, run_to_end, start_drone, start_stubborn, verb
+from programs import (
+    IMPATIENT,
+    alive,
+    await_program,
+    remove_while_in_use,
+    run,
+    run_to_end,
+    start_drone,
+    start_stubborn,
+    start_with_drone,
+    verb,
+)
 from stoppable import stoppable
+
+# A program takes longer to end than a silent drone takes to be lost, but a busy machine loses none.
+LOST_SOON, END_S = [*IMPATIENT, "--drone-lost", f"{3 * SLOWNESS}s"], 4 * SLOWNESS
 
 
 def test_files_that_a_power_failure_has_emptied_do_not_delay_a_drone(cluster):
@@ -36,6 +50,7 @@ def test_a_program_outlives_its_drone_and_is_found_by_the_next_one(start_cluster
     drone = start_drone(cluster)
     identity, mark = run(cluster, "--", "sh", "-c", "echo before; exec sleep 600")
     pids = await_program(cluster, identity, mark)
+    await_(lambda: pathlib.Path(f"/proc/{pids[0]}/cmdline").read_bytes() == b"sleep\x00600\x00", "it has printed")
     drone.kill()
     drone.start()
     await_(lambda: drone.health()["tasks"] == [{"id": identity, "state": "running"}], "the drone has found its task")
@@ -58,10 +73,11 @@ def test_the_programs_of_a_drone_that_is_stopped_end_with_it(cluster):
         assert logs.returncode == 1 and b"which has left the cluster" in logs.stderr
 
 
-@pytest.mark.cluster(queen=IMPATIENT)
+@pytest.mark.cluster(queen=LOST_SOON)
 def test_programs_of_a_stopped_drone_get_their_grace_period_before_another_one_starts_them(cluster, tmp_path):
     log = tmp_path / "log"
-    run(cluster, "--restart", "always", "--grace", "1m", "--", *stoppable(f"echo begun >> {log}", f"sleep {3 * SLOWNESS}; echo saved >> {log}"))
+    program = stoppable(f"echo begun >> {log}", f"sleep {END_S}; echo saved >> {log}")
+    run(cluster, "--restart", "always", "--grace", "1m", "--", *program)
     await_(log.exists, "the program runs")
     start_drone(cluster, "--max-grace", "100ms")
     cluster.await_drones()
@@ -72,8 +88,8 @@ def test_programs_of_a_stopped_drone_get_their_grace_period_before_another_one_s
 
 @pytest.mark.parametrize("options", [["--max-grace", "100ms"], []])
 def test_a_drone_can_limit_the_grace_period_and_another_signal_ends_its_wait(start_cluster, options):
-    cluster = start_cluster(queens=1, queen_options=IMPATIENT)
-    drone = start_drone(cluster, *options)
+    cluster = start_with_drone(start_cluster, drone=options)
+    [drone] = cluster.drones
     _, mark = start_stubborn(cluster, "--grace", "1h")
     [program] = alive(mark)
     drone.process.terminate()
@@ -86,10 +102,10 @@ def test_a_drone_can_limit_the_grace_period_and_another_signal_ends_its_wait(sta
         os.kill(program, signal.SIGKILL)
 
 
-@pytest.mark.cluster(queen=IMPATIENT)
+@pytest.mark.cluster(queen=LOST_SOON)
 def test_a_program_that_is_not_healthy_yet_moves_only_after_its_drone_has_stopped_it(cluster, tmp_path):
     events = tmp_path / "events"
-    program = stoppable(f"echo start >> {events}", f"sleep {3 * SLOWNESS}; echo end >> {events}")
+    program = stoppable(f"echo start >> {events}", f"sleep {END_S}; echo end >> {events}")
     run(cluster, "--restart", "always", "--grace", "1m", "--check", "false", "--", *program)
     await_(events.exists, "it has begun")
     start_drone(cluster, "--max-grace", "100ms")
@@ -235,9 +251,9 @@ def test_a_drone_that_gets_another_address_is_there_once_and_keeps_its_programs(
     drone.kill()
     drone.arguments += ["--advertise", new]  # it still answers at the old one
     drone.start()
-    await_(lambda: new in cluster.leader().health()["drones"], "it registers its new address")
+    await_(lambda: new in cluster.await_leader().health()["drones"], "it registers its new address")
     tasks.append(run(cluster, "--restart", "always", "--label", "a=b", "sleep", "600"))
-    await_(lambda: old not in cluster.leader().health()["drones"], "its old address is forgotten")
+    await_(lambda: old not in cluster.await_leader().health()["drones"], "its old address is forgotten")
     for identity, mark in tasks:
         await_(lambda: cluster.task(identity)["drone"] == new, "the task is assigned to the new one")
         await_program(cluster, identity, mark)
@@ -248,7 +264,7 @@ def test_a_drone_ends_when_its_data_directory_is_removed(cluster):
     """It failed every program within a millisecond, so it was always free and got all the others, too."""
     identity, _ = run(cluster, "true")
     cluster.await_task(identity, "succeeded")
-    shutil.rmtree(os.path.join(cluster.directory, "data1"))
+    remove_while_in_use(os.path.join(cluster.directory, "data1"))
     assert cluster.drones[0].process.wait(PATIENCE_S) == 1
 
 
