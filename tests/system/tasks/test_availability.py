@@ -132,7 +132,7 @@ def test_programs_that_nothing_replaces_outlive_their_drone_for_minutes(start_cl
     drone = start_drone(cluster)
     options = ["--replicas=1", "--restart=always", "--lost-after=1m", "--lost-after=3m"]
     *kept, early, late = [run(cluster, option, "sleep", "600")[1] for option in options]
-    await_(lambda: cluster.leader().health()["tasks"]["running"] == len(options), "all run")
+    await_(lambda: cluster.await_leader().health()["tasks"]["running"] == len(options), "all run")
     pids = [alive(mark) for mark in kept]
     drone.kill()
     for mark in (early, late):

@@ -232,6 +232,7 @@ def test_a_container_keeps_its_data_whatever_its_user(cluster, engine):
     await_(lambda: verb(cluster, "logs", "db").stdout == b"/hive-data run\n", "it has written")
     verb(cluster, "restart", "db")
     await_(lambda: verb(cluster, "logs", "db").stdout == b"/hive-data run run\n", "the next one has the file")
+    await_(lambda: cluster.request("GET", "/tasks?state=running").json()["tasks"], "the leader knows that it runs")
     assert verb(cluster, "exec", "db", "--", "sh", "-c", "echo $HIVE_DATA").stdout == b"/hive-data\n"
     other = cluster.add_drone("--allow", "container", "--data-dir", f"{cluster.directory}/other", "--engine", engine,
                               f"--engine-args={ENGINE_ARGS}")  # fmt: skip

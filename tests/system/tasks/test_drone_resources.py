@@ -11,7 +11,7 @@ import signal
 import subprocess
 
 import pytest
-from cluster import PATIENCE_S, await_
+from cluster import PATIENCE_S, SLOWNESS, await_
 from hosts import as_process_1
 from programs import (
     IMPATIENT,
@@ -53,7 +53,7 @@ def test_a_drone_that_cannot_begin_tasks_gives_them_to_others(cluster):
     stuck = cluster.drones[0]
     stuck.wrapper = ["sh", "-c", f'exec "$@" > /proc/{os.getpid()}/fd/{writing}', "sh"]
     stuck.restart()
-    await_(lambda: stuck.log_text().count("registered") == 2, "it has registered again")
+    await_(lambda: stuck.health()["queen"], "it has registered again")
     cluster.await_drones()  # a suspect drone would get none of the programs
     cluster.await_task(cluster.submit("a text that is never printed"), "assigned")
     identities = [run(cluster, "true")[0] for _ in range(3)]
@@ -137,7 +137,7 @@ def test_the_files_of_old_programs_do_not_use_up_the_inodes(start_cluster, mount
 @pytest.mark.parametrize("free", [0, 4, 6, 7, 8, 15, 16])
 def test_a_program_runs_or_waits_however_few_inodes_are_left(start_cluster, mount_disk, tmp_path, free):
     disk = mount_disk(tmp_path / "disk", "size=100m,nr_inodes=50,mode=700")
-    cluster = start_cluster(queens=1, queen_options=IMPATIENT)
+    cluster = start_cluster(queens=1, queen_options=[*IMPATIENT, "--drone-lost", f"{3 * SLOWNESS}s"])
     cluster.add_drone("--allow", "exec", "--data-dir", str(disk))
     cluster.await_drones()
     earlier, _ = run(cluster, "echo", "earlier")
@@ -341,9 +341,9 @@ def without_descriptors(node):
 def test_a_drone_without_descriptors_reports_a_start_later(start_cluster, tmp_path):
     cluster = start_cluster(queens=1)
     drone = cluster.add_drone("--allow", "exec", "--data-dir", f"{tmp_path}/data")
-    identity, mark = run(cluster, "--check", f"test -e {tmp_path}/go", "--", "sleep", "600")
-    await_(lambda: alive(mark), "the program runs")
-    pipes = count_pipes(drone)
+    identity, _ = run(cluster, "--check", f"test -e {tmp_path}/go", "--", "sleep", "600")
+    await_(lambda: cluster.task(identity)["started"], "the drone watches the program")
+    pipes = await_(lambda: count_pipes(drone), "no descriptor is closed while they are counted")
     with without_descriptors(drone):
         (tmp_path / "go").touch()
         await_(lambda: count_pipes(drone) < pipes, "the drone has noticed that it is healthy")
