@@ -12,9 +12,10 @@ import subprocess
 import sys
 import tempfile
 import threading
+import types
 import uuid
 
-from cluster import BUILD, HIVE, PATIENCE_S, SLOWNESS, Cluster, await_
+from cluster import BUILD, HIVE, PATIENCE_S, SLOWNESS, Cluster, await_, call, has_settled
 from processes import free_ports, is_alive
 from terminal import run_hivetop
 
@@ -32,6 +33,16 @@ print("stubborn", flush=True)
 while True:
     signal.pause()
 """
+
+
+def await_settled(said):
+    """The launcher reports a cluster as ready once all queens know a leader, which may not have committed anything yet."""
+
+    def leads_and_has_settled(address):
+        health = call(address, "GET", "/healthz", token=None).json()
+        return health["raft_state"] == "LEADER" and has_settled(types.SimpleNamespace(health=lambda: health))
+
+    await_(lambda: any(map(leads_and_has_settled, re.findall(r"queen +http://(\S+)", said))), "all queens have the whole log")
 
 
 class Launcher:
@@ -116,7 +127,11 @@ class State:
         if queens > 1 and not any(word.startswith(("--election-timeout", "--slow", "--system", "--replica")) for word in arguments):
             arguments = ("--election-timeout", self.election, *arguments)
         arguments = self.with_own_ports(("--queens", str(queens), "--drones", str(drones), *arguments))
-        return self.start(*arguments, **options).await_ready()
+        launcher = self.start(*arguments, **options).await_ready()
+        # Other programs may report no log, and one under load does not rest.
+        if queens > 1 and not any(word.startswith(("--hive", "--system", "--replica", "--load")) for word in arguments):
+            await_settled(launcher.text)
+        return launcher
 
     def refused(self, *arguments, status=1):
         """The error message of a launcher that must not start."""
@@ -153,10 +168,11 @@ class State:
         return next(node for node in self.ledger(cluster)["nodes"] if node["name"] == name)
 
     def await_stubborn(self, *nodes, cluster="hive-a"):
-        """Waits until these nodes, which run STUBBORN, ignore SIGTERM."""
+        """Waits until these nodes, which run STUBBORN, ignore SIGTERM, and the cluster file has their pids."""
         for node in nodes:
             log = self.path(cluster, "logs", f"{node}.log")
             await_(lambda: "stubborn" in open(log, encoding="utf-8").read(), f"{node} runs")
+            await_(lambda: self.node(node, cluster)["pid"], f"the cluster file has the pid of {node}")
 
     def pids(self, cluster="hive-a"):
         return [node["pid"] for node in self.ledger(cluster)["nodes"] if node["pid"]]
@@ -236,6 +252,7 @@ class Local:
         # A transfer of the leadership would be faster, but some runs would then show its term and its events.
         while "leader q1, term 1," not in self._start(command, directory / "launcher.log"):
             self.stop(at_once=True)
+        await_settled(self.said())
 
     def _start(self, command, log):
         """Returns the line which says that the cluster is ready."""
