@@ -89,7 +89,7 @@ def test_a_cluster_with_faults_on_its_links_is_refused(state, fault):
 
 def test_a_run_without_a_fault_does_not_pass(state):
     start(state)
-    said = state.order("chaos", "--for", "1s", status=8)
+    said = state.order("chaos", "--for", "5s", "--every", "1m", status=8)
     assert "the checks could not decide" in said and "no fault was injected" in said
     chaos = state.start("chaos", "--for", "1h", "--every", "30m")
     chaos.await_text("chaos on cluster")

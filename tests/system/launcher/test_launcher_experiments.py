@@ -60,7 +60,7 @@ def test_the_last_request_of_a_killed_lesson_is_not_carried_out(state, tmp_path)
 
 
 def test_after_ctrl_c_no_vote_is_split_any_more(state):
-    state.cluster(3, 0, "--election-timeout", ELECTION)
+    state.cluster(3)
     with subprocess.Popen([LAUNCHER, "split-vote"], env=state.environment, stdout=subprocess.DEVNULL) as split_vote:
         await_(lambda: "paused" in states(state).values(), "the leader is paused")
         split_vote.send_signal(signal.SIGINT)
@@ -68,7 +68,7 @@ def test_after_ctrl_c_no_vote_is_split_any_more(state):
 
 
 def test_a_split_vote_ends_with_its_cluster(state):
-    state.cluster(3, 0, "--election-timeout", ELECTION)
+    state.cluster(3)
     split_vote = state.start("split-vote")
     await_(lambda: "paused" in states(state).values(), "the leader is paused")
     state.order("stop")

@@ -4,11 +4,11 @@ import re
 import subprocess
 
 from cluster import HIVE, await_
-from launched import LAUNCHER
+from launched import CALM_ELECTION, LAUNCHER
 
 
 def test_start_works_and_each_new_leader_is_printed(state):
-    launcher = state.start("start", "--queens", "3", "--drones", "0")
+    launcher = state.start("start", "--queens", "3", "--drones", "0", "--election-timeout", CALM_ELECTION)
     launcher.await_ready()
     for verb in ("transfer",), ("kill", "leader"):
         state.order(*verb)

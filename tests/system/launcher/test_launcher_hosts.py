@@ -14,7 +14,7 @@ import pytest
 from cluster import HIVE, PATIENCE_S, VARIANT, await_, call, hive
 from containers import pack_programs
 from hosts import Network, needs_hosts
-from launched import LAUNCHER, READY
+from launched import CALM_ELECTION, LAUNCHER, READY
 from processes import free_ports
 from ssh_hosts import SshHosts
 
@@ -58,7 +58,8 @@ def state_of(state, name):
 
 
 def test_nodes_on_other_hosts_are_controlled_like_local_ones(state, hosts):
-    launcher = start(state, hosts, "--insecure", "--ssh", f"ssh -F {hosts.configuration} -oLogLevel=info")
+    launcher = start(state, hosts, "--insecure", "--election-timeout", CALM_ELECTION,
+                     "--ssh", f"ssh -F {hosts.configuration} -oLogLevel=info")
     assert "terminal will not be allocated" not in launcher.text
     nodes = state.ledger()["nodes"]
     assert [node["address"].rsplit(":", 1)[0] for node in nodes] == 2 * hosts.ips
@@ -214,7 +215,7 @@ def test_a_host_that_the_network_loses_does_not_block_the_others(state, tmp_path
     network = Network(3)
     try:
         with SshHosts(tmp_path / "hosts", network=network) as hosts:
-            ssh = f"ssh -F {hosts.configuration} -oServerAliveInterval=1 -oServerAliveCountMax=2"
+            ssh = f"ssh -F {hosts.configuration} -oServerAliveInterval=1 -oServerAliveCountMax=5"
             launcher = state.start("--hosts", "h1,h2,h3", "--ssh", ssh)
             launcher.await_text(READY)
             q1 = state.node("q1")["address"]

@@ -46,9 +46,7 @@ def test_a_shipped_lesson_passes(state, lesson, name):
         text = file.read()
     queens = int(re.search(r"^queens (\d+)$", text, re.MULTILINE)[1])
     options = re.findall(r"^options --queen-args (.*--snapshot.*)$", text, re.MULTILINE)
-    timeout_ms = 100 if re.search("do (slow|split-vote)", text) else 450 * SLOWNESS  # it runs in slow motion
-    if name == "figure-8":
-        timeout_ms = 200  # its delayed votes must arrive in time
+    timeout_ms = 200 if re.search("do (slow|split-vote)", text) else 450 * SLOWNESS  # it runs in slow motion
     state.cluster(queens, 0, "--election-timeout", f"{timeout_ms}-{2 * timeout_ms}ms",
                   *(f"--queen-args={option.strip(chr(34))}" for option in options))  # fmt: skip
     said = lesson(name, "--auto", "--cluster", "hive-a")

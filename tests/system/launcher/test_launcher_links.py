@@ -9,7 +9,7 @@ import urllib.request
 
 import pytest
 from cluster import PATIENCE_S, await_, hive
-from launched import ELECTION, control
+from launched import control
 from processes import free_ports
 
 FAKE = os.path.join(os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)))), "lib", "fake_node.py")
@@ -211,7 +211,7 @@ def test_the_control_socket_refuses_a_field_that_appears_twice(lab):
 
 
 def test_a_disconnected_leader_is_replaced_and_follows_after_the_heal(state):
-    state.cluster(3, 0, "--election-timeout", ELECTION)
+    state.cluster(3)
     cut = state.order("cut", "leader", "queens")
     old = re.fullmatch(r"(q\d) +<-> q\d, q\d  cut\n", cut)[1]
 
@@ -231,14 +231,15 @@ def test_without_a_cluster_the_client_says_how_to_start_one(state):
 
 
 def test_a_client_shows_what_became_of_each_write(state):
-    state.cluster(3, 0, "--election-timeout", ELECTION)
-    leader = re.search(r"acknowledged by (q\d) after", state.order("client", "--count", "1"))[1]
+    state.cluster(3)
+    leader = re.search(r"acknowledged by (q\d) after", state.order("client", "--count", "1", "--timeout", "10s"))[1]
     state.order("partition", leader)
     said = state.order("client", "--at", leader, "--count", "2", "--every", "1ms", "--timeout", "100ms")
     assert "0 acknowledged" in said and len(re.findall("refused|unknown", said)) == 4, said
     events = json.loads(state.order("events", "--json"))["events"]
     assert f"the client at {leader}: write 1 " in " ".join(event["text"] for event in events)
     other = {"q1": "q2"}.get(leader, "q1")
+    await_(lambda: health(state, other)["leader"] not in ("", None, state.node(leader)["address"]), "there is another leader")
     assert "3 acknowledged, 0 refused" in state.order("client", "--at", other, "-n", "3", "-e", "1ms", "--timeout", "10s")
     state.order("kill", leader)
     assert "refused: no connection" in state.order("client", "--at", leader, "-n", "1", "--timeout", "50ms")

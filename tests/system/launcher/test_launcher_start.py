@@ -12,7 +12,7 @@ import subprocess
 
 import pytest
 from cluster import HIVE, PATIENCE_S, VARIANT, hive
-from launched import LAUNCHER
+from launched import CALM_ELECTION, LAUNCHER
 from processes import free_ports, is_alive, listener
 
 
@@ -48,7 +48,7 @@ def test_thirty_two_queens_elect_a_leader(state):
 
 
 def test_clusters_get_names_and_ports_of_their_own(state):
-    first, second = (state.start("--queens", "3", "--drones", "1") for _ in range(2))
+    first, second = (state.start("--queens", "3", "--drones", "1", "--election-timeout", CALM_ELECTION) for _ in range(2))
     first.await_ready()
     second.await_ready()
     assert state.clusters() == ["hive-a", "hive-b"]

@@ -7,12 +7,12 @@ import time
 
 import pytest
 from cluster import await_, hive
-from launched import LAUNCHER, READY, STUBBORN
+from launched import CALM_ELECTION, LAUNCHER, READY, STUBBORN
 from processes import is_alive
 
 
 def test_without_a_terminal_one_frame_is_printed(state):
-    result = state.run("--queens", "3", "--drones", "1", "--top")
+    result = state.run("--queens", "3", "--drones", "1", "--election-timeout", CALM_ELECTION, "--top")
     assert result.returncode == 0, result
     for name in ("hive-a", "q1", "q2", "q3", "d1", "LEADER"):
         assert name in result.stdout

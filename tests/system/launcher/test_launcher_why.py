@@ -35,7 +35,7 @@ def leader(state):
 
 
 def test_an_election_is_explained_by_what_happened_to_the_leader(state):
-    state.cluster(3, 0, "--election-timeout", ELECTION)
+    state.cluster(3)
     for verb, event in (("kill", "killed"), ("pause", "paused")):
         old = leader(state)
         state.order(verb, old)
@@ -59,14 +59,14 @@ def cut_off_a_follower(state, elected):
 
 
 def test_attempts_of_a_queen_that_is_cut_off_do_not_hide_the_election(state):
-    state.cluster(3, 0, "--election-timeout", ELECTION)
+    state.cluster(3)
     elected = leader(state)
     cut_off_a_follower(state, elected)
     assert explain(state)[-1][:2] == ("leader", elected)
 
 
 def test_commands_and_signals_of_others_are_events_too(state):
-    state.cluster(3, 0, "--election-timeout", ELECTION)
+    state.cluster(3)
     old = leader(state)
     state.order("cut", old, "queens")
     chain = await_election(state, ("cut", old))
@@ -111,7 +111,9 @@ def duration_ms(state):
 
 def test_elections_are_slow_and_fast_again(state):
     state.cluster(3, 0, "--slow", "5", "--election-timeout", "300-600ms", "--heartbeat", "50ms")
-    assert state.ledger()["slow"] == 5
+    await_(lambda: state.ledger()["slow"] == 5, "the slow motion has begun")
+    for node in state.ledger()["nodes"]:
+        await_(lambda: call(node["address"], "GET", "/healthz", token=None).json().get("slow") == 5, "each queen is slow")
     old = leader(state)
     state.order("kill", old)
     await_election(state, ("killed", old))
@@ -129,7 +131,7 @@ def test_a_drone_joins_in_slow_motion(state):
 
 def test_a_read_through_a_follower_succeeds_in_the_slowest_motion(state):
     """It takes 8 s, which is more than an attempt gets at normal speed."""
-    state.cluster(3, 0, "--election-timeout", ELECTION)
+    state.cluster(3)
     state.order("transfer", "q3")
     assert state.run("put", "greeting", "hello", program=HIVE).returncode == 0
     state.order("slow", "100")
@@ -140,10 +142,10 @@ def test_a_read_through_a_follower_succeeds_in_the_slowest_motion(state):
 
 def test_a_vote_is_split_on_purpose(state):
     state.cluster(5, 0, "--election-timeout", ELECTION)
-    old = leader(state)
-    cut_off_a_follower(state, old)
+    cut_off_a_follower(state, leader(state))
     state.order("heal")
     text = state.order("split-vote")
+    old = re.findall(r"(q\d) was paused", state.order("events"))[-1]
     term = int(re.search(r"term (\d+): split vote, nobody won", text)[1])
     assert text.count(f"is a candidate in term {term}, and votes for itself") == 4
     assert int(re.search(r"became leader of term (\d+)\n", text)[1]) > term
@@ -157,8 +159,9 @@ def test_queens_show_their_log_and_their_messages(state):
     for node in nodes:  # only the leader takes it
         call(node["address"], "PUT", "/kv/a", "\x1bä\n".encode() * 20, token=None)
     for node in nodes:
+        await_(lambda: call(node["address"], "GET", "/log", token=None).json()["commit"] >= 1, "it knows of a commit")
         log = call(node["address"], "GET", "/log", token=None).json()
         assert log["entries"][0] == {"index": 1, "term": log["entries"][0]["term"], "text": "no-op"}
-        assert log["commit"] >= 1 and all(entry["text"].isprintable() for entry in log["entries"])
+        assert all(entry["text"].isprintable() for entry in log["entries"])
         motion = call(node["address"], "GET", "/motion", token=None).json()
         assert {message["kind"] for message in motion["messages"]} & {"heartbeat", "yes"}
