@@ -72,7 +72,8 @@ class SshHosts:
         server.kill()
         server.wait()
         for pid in children.split():
-            os.kill(int(pid), signal.SIGKILL)
+            with contextlib.suppress(ProcessLookupError):  # a session that was ending
+                os.kill(int(pid), signal.SIGKILL)
 
     def processes(self, name):
         return [pid for pid in processes_with("HIVE_TEST_HOST", self._path(name)) if is_alive(pid)]

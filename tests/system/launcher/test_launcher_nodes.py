@@ -190,7 +190,8 @@ def test_a_kill_replaces_a_slow_restart(state):
     answers = []
     restart = threading.Thread(target=lambda: answers.append(control(state, "POST", "/nodes/q1/restart")))
     restart.start()
-    await_(lambda: control(state, "POST", "/nodes/q1/pause")[0] == 409, "the restart has begun")
+    await_(lambda: "being ended" in control(state, "POST", "/nodes/q1/resume")[1]["detail"], "the restart has begun")
+    assert control(state, "POST", "/nodes/q1/pause")[0] == 409
     assert control(state, "POST", "/nodes/q1/kill")[0] == 200
     restart.join(PATIENCE_S)
     assert answers[0][0] == 409, answers

@@ -9,6 +9,7 @@ import time
 
 from cluster import PATIENCE_S, await_, hive
 from launched import LAUNCHER
+from processes import is_stopped
 
 
 def listed(state):
@@ -65,6 +66,7 @@ def test_ps_and_status_show_running_ended_and_dead_clusters(state):
     assert [line.split()[2] for line in text.splitlines()[2:]] == ["killed", "paused", "running", "stopped"]
 
     os.kill(state.pids()[0], signal.SIGSTOP)
+    await_(lambda: is_stopped(state.pids()[0]), "q1 has stopped")
     begin = time.monotonic()
     assert listed(state)["hive-a"]["queens"] == {"up": 2, "total": 3}
     assert time.monotonic() - begin < PATIENCE_S / 2, "a paused queen does not block it"

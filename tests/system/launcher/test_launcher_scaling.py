@@ -261,7 +261,9 @@ def test_a_removal_that_is_not_confirmed_has_an_unknown_outcome_and_can_be_repea
 def test_a_queen_that_is_cut_off_does_not_count_for_the_majority_of_a_wipe(state):
     start(state)
     state.order("partition", "q3")
-    await_(lambda: not leader_of(state, "q3") and leader_of(state, "q1") and leader_of(state, "q2"), "it is alone")
+    await_(lambda: not leader_of(state, "q3"), "it is alone")
+    others = address(state, "q1"), address(state, "q2")
+    await_(lambda: leader_of(state, "q1") == leader_of(state, "q2") in others, "one of the others leads")
     assert "no majority" in state.order("wipe", "q2", status=6)
 
 

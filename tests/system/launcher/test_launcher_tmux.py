@@ -48,6 +48,10 @@ class Tmux:
         panes = (line.split(" ", 1) for line in self.lines("list-panes", "-a", "-F", "#{pane_id} #{pane_title}"))
         return next((self.run("capture-pane", "-p", "-J", "-t", pane).stdout for pane, name in panes if name == title), "")
 
+    def await_launcher(self):
+        """The program in its window ends the cluster with the session, and the reverse, but only once it has started."""
+        await_(lambda: self.text("launcher: Ctrl-C ends the cluster").strip(), "the launcher's window shows its log")
+
 
 @pytest.fixture
 def tmux(state):
@@ -61,6 +65,7 @@ def start(tmux, *arguments):
     """The pid of the launcher in the background."""
     result = tmux.state.run("--tmux", *arguments)
     assert result.returncode == 0 and "in a tmux session: 'tmux attach -t " in result.stdout, result
+    tmux.await_launcher()
     return tmux.state.ledger(tmux.state.clusters()[-1])["launcher"]["pid"]
 
 
@@ -233,6 +238,7 @@ def test_inside_tmux_it_uses_windows_of_that_session(tmux):
     await_(lambda: "mine:hive-a" in tmux.windows()[1:2] and len(tmux.windows()) == 3, "three windows in one session")
     await_(lambda: "status 0" in tmux.run("capture-pane", "-p", "-t", "=mine:0").stdout, "the launcher has returned")
     assert set(tmux.panes("hive-a").values()) == {"hivetop", "q1", "d1"}
+    tmux.await_launcher()
     tmux.state.order("stop")
     await_no_windows(tmux, others=1)
 
@@ -267,6 +273,7 @@ def test_the_server_exits_without_clients_if_the_user_wants_that(tmux, open_term
         terminal.press("Enter")
     terminal.await_text("^ hive-a +queens")
     assert tmux.lines("show-options", "-s", "exit-unattached") == ["exit-unattached on"]
+    tmux.await_launcher()
     tmux.run("detach-client", "-s", "=hive-a")
     terminal.await_text("hive-a has ended")
 

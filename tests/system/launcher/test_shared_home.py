@@ -4,15 +4,18 @@ import json
 import pathlib
 
 import pytest
-from cluster import SLOWNESS, free_port, hive
+from cluster import SLOWNESS, await_, free_port, hive
 from preload import build_library
+from processes import is_alive
 
 
 def start_as(state, cluster, *options, **machine):
     """What a cluster looks like on another machine: no process, and no lock."""
     launcher = state.cluster(1, 0, *options)
+    [queen] = state.pids(cluster)
     launcher.process.kill()
     launcher.await_end()
+    await_(lambda: not is_alive(queen), "the queen has ended")
     record = pathlib.Path(state.path(cluster, "machine.json"))
     record.write_text(json.dumps({**json.loads(record.read_text()), **machine}))
     return record
