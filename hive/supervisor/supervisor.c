@@ -319,6 +319,7 @@ static void take_signal(struct supervisor *supervisor)
         commands_start(&supervisor->commands, &supervisor->launch);
     if (info.ssi_signo != SIGUSR2)
         return;
+    reap(supervisor); /* SIGCHLD is read later, and a program that has ended must keep its result */
     supervisor->is_drone_stopping = true;
     max_grace_ms = read_drone(supervisor).max_grace_ms;
     stop_task(supervisor, REASON_DRONE_STOPPED, grace_ms < max_grace_ms ? grace_ms : max_grace_ms);
@@ -422,13 +423,13 @@ static void supervise(struct supervisor *supervisor)
             due_ms = streams_ms;
         now_ms = hive_clock_monotonic_ms();
         poll(events, sizeof events / sizeof *events, due_ms > now_ms ? (int)(due_ms - now_ms) : 0);
-        if (events[0].revents)
-            take_signal(supervisor);
         streams_copy(&supervisor->streams, events + 3);
         if (events[1].revents)
             check_read(&supervisor->check);
         if (events[2].revents)
             take_engine_stop(supervisor);
+        if (events[0].revents)
+            take_signal(supervisor);
     }
     report_killing(supervisor, false);
     streams_drain(&supervisor->streams);

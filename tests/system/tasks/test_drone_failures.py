@@ -23,6 +23,7 @@ from programs import (
     start_drone,
     start_stubborn,
     start_with_drone,
+    supervisor,
     verb,
 )
 from stoppable import stoppable
@@ -151,6 +152,19 @@ def test_a_program_that_has_succeeded_does_not_run_again(start_cluster):
     assert drone.terminate() == 0
     task = cluster.await_task(identity, "succeeded")
     assert (task["attempt"], task["exit_code"]) == (1, 0)
+
+
+def test_a_program_that_has_ended_unnoticed_keeps_its_result_when_its_drone_stops(start_cluster, tmp_path):
+    """Its supervisor gets both signals at once, as on a busy machine."""
+    cluster = start_cluster(queens=1, queen_options=["--drone-lost", "60s"])
+    drone = start_drone(cluster)
+    identity, mark = run(cluster, "--restart", "on-failure", "--", "sh", "-c", f"until test -e {tmp_path}/go; do sleep 0.01; done")
+    await_program(cluster, identity, mark)
+    os.kill(supervisor(cluster, identity)[0], signal.SIGSTOP)  # the drone resumes it with its signal
+    (tmp_path / "go").touch()
+    await_(lambda: not alive(mark), "the program has ended")
+    assert drone.terminate() == 0
+    assert cluster.await_task(identity, "succeeded")["attempt"] == 1
 
 
 def test_a_drone_that_stops_reports_what_has_just_ended(start_cluster, tmp_path):
