@@ -64,7 +64,7 @@ def test_waiters_are_served_in_order_of_arrival(clients, verb, count):
 
 
 def test_a_waiter_keeps_its_place_for_longer_than_its_ttl(clients):
-    holder, ttl = clients.hold(), f"{3 * SLOWNESS}s"
+    holder, ttl = clients.hold(), f"{5 * SLOWNESS}s"
     first, second = clients.enqueue("--ttl", ttl), clients.enqueue()
     clients.run("put", "--ttl", ttl, "timer", "")
     await_(lambda: clients.cluster.get("timer") is None, "that time has passed")
@@ -74,7 +74,7 @@ def test_a_waiter_keeps_its_place_for_longer_than_its_ttl(clients):
 
 def test_a_frozen_waiter_is_passed_and_served_later(clients):
     holder = clients.hold()
-    frozen, other = clients.enqueue("--ttl", f"{SLOWNESS}s"), clients.enqueue()
+    frozen, other = clients.enqueue("--ttl", f"{4 * SLOWNESS}s"), clients.enqueue()
     frozen.send_signal(signal.SIGSTOP)
     finish(holder)
     fence = int(finish(other))
@@ -86,7 +86,7 @@ def test_waiters_that_give_up_leave_the_queue(clients):
     holder, waiter = clients.hold(), clients.enqueue()
     waiter.terminate()
     assert waiter.wait(PATIENCE_S) == 128 + signal.SIGTERM
-    assert clients.run("lock", "--timeout", "1s", "job", "true").returncode == 6
+    assert clients.run("lock", "--timeout", "3s", "job", "true").returncode == 6
     assert clients.tickets() == []
     finish(holder)
 
@@ -135,7 +135,7 @@ def test_a_holder_watches_another_queen_if_its_own_dies(start_cluster):
 
 def test_a_holder_may_write_its_key_with_its_lease(clients):
     holder = clients.hold(f"{HIVE} put -q --lease $HIVE_FENCE lock/job progress")
-    assert clients.run("lock", "--timeout", "1s", "job", "true").returncode == 6
+    assert clients.run("lock", "--timeout", "3s", "job", "true").returncode == 6
     finish(holder)
 
 

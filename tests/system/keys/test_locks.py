@@ -1,6 +1,7 @@
 """Leases, and what is built on them: `hive lock` and `hive elect`. Also `hive wait`, `/readyz` and `/leader`."""
 
 import concurrent.futures
+import contextlib
 import glob
 import http.client
 import http.server
@@ -20,6 +21,9 @@ from cluster import HIVE, PATIENCE_S, SLOWNESS, await_, call, hive
 from launched import LAUNCHER
 from processes import free_ports, is_alive
 from virtual_clock import VirtualClock
+
+# For tests that wait for the end of a lease. A holder loses its lock if it is held up for a third of this time.
+SHORT = ("--ttl", "6s")
 
 
 @pytest.fixture
@@ -61,7 +65,7 @@ def end_of(process):
 
 
 def test_a_key_ends_with_its_lease_also_under_another_leader(cluster):
-    lease = hive("lease", "grant", "2s", environment=cluster.environment).stdout.decode().strip()
+    lease = hive("lease", "grant", "6s", environment=cluster.environment).stdout.decode().strip()
     assert hive("put", "--lease", lease, "node", "up", environment=cluster.environment).returncode == 0
     cluster.order("kill", "leader")
     assert hive("lease", "renew", lease, environment=cluster.environment).returncode == 0
@@ -94,10 +98,10 @@ def test_a_lock_has_one_holder_at_a_time_and_rising_numbers(cluster, tmp_path):
 
 
 def test_a_killed_holder_loses_the_lock_and_its_command(cluster, tmp_path):
-    holder = start(cluster, "lock", "--ttl", "1s", "job", "--", "sh", "-c", f"echo $$ > {tmp_path}/pid; exec sleep 600")
+    holder = start(cluster, "lock", *SHORT, "job", "--", "sh", "-c", f"echo $$ > {tmp_path}/pid; exec sleep 600")
     pid = await_(lambda: (tmp_path / "pid").exists() and (tmp_path / "pid").read_text().strip(), "it holds the lock")
     assert end_of(start(cluster, "lock", "--try", "job", "true"))[0] == 6
-    assert end_of(start(cluster, "lock", "--timeout", "0.3", "job", "true"))[0] == 6
+    assert end_of(start(cluster, "lock", "--timeout", "2.5", "job", "true"))[0] == 6
     holder.kill()
     holder.communicate()
     assert end_of(start(cluster, "lock", "job", "true"))[0] == 0
@@ -150,7 +154,7 @@ def test_a_lock_that_cannot_be_released_is_reported(cluster):
 
 def test_an_interrupted_election_ends_also_if_it_is_lost_meanwhile(cluster):
     script = "trap 'echo interrupted' INT; echo begun; while :; do sleep 0.05; done"
-    candidate = start(cluster, "elect", "--ttl", "3s", "job", "sh", "-c", script)
+    candidate = start(cluster, "elect", "job", "sh", "-c", script)
     assert candidate.stdout.readline() == "begun\n"
     candidate.send_signal(signal.SIGINT)
     assert candidate.stdout.readline() == "interrupted\n"
@@ -178,7 +182,8 @@ def test_a_signal_during_a_renewal_ends_all_processes_of_the_command(cluster):
     cluster.order("pause", "queens")
     time.sleep(2.3)  # renewals begin after a third of the time, and get no answer
     for pid in (holder.pid, shell):
-        os.kill(pid, signal.SIGTERM)
+        with contextlib.suppress(ProcessLookupError):  # between two renewals, the holder ends the shell at once
+            os.kill(pid, signal.SIGTERM)
     cluster.order("resume", "queens")
     end_of(holder)
     is_left = is_alive(worker)
@@ -189,7 +194,7 @@ def test_a_signal_during_a_renewal_ends_all_processes_of_the_command(cluster):
 
 def test_a_lost_lock_ends_all_processes_of_the_command(cluster, tmp_path):
     program = f"(trap '' TERM; echo $BASHPID > {tmp_path}/pid; while :; do sleep 0.05; done) & sleep 600"
-    holder = start(cluster, "lock", "--ttl", "2s", "job", "--", "bash", "-c", program)
+    holder = start(cluster, "lock", "job", "--", "bash", "-c", program)
     pid = int(await_(lambda: (tmp_path / "pid").exists() and (tmp_path / "pid").read_text().strip(), "it holds the lock"))
     lease = hive("lease", environment=cluster.environment).stdout.decode().splitlines()[1].split()[0]
     assert hive("lease", "revoke", lease, environment=cluster.environment).returncode == 0
@@ -203,7 +208,7 @@ CHAIN = "import os, time\nend = time.monotonic() + 20\nwhile time.monotonic() < 
 @pytest.mark.parametrize("is_lost", [False, True])
 def test_a_process_that_keeps_starting_its_successor_is_ended(cluster, is_lost):
     """None of them lives as long as a search in /proc takes. All have the pipe, so its end shows that none is left."""
-    holder = start(cluster, "lock", "--ttl", "2s", "job", "--", "sh", "-c", '"$0" -c "$1"; echo; exec sleep 600', sys.executable, CHAIN)
+    holder = start(cluster, "lock", *SHORT, "job", "--", "sh", "-c", '"$0" -c "$1"; echo; exec sleep 600', sys.executable, CHAIN)
     holder.stdout.readline()
     if is_lost:
         assert hive("del", "lock/job", environment=cluster.environment).returncode == 0
@@ -215,7 +220,7 @@ def test_a_process_that_keeps_starting_its_successor_is_ended(cluster, is_lost):
 
 def test_a_process_that_keeps_starting_its_successor_is_stopped_with_the_holder(cluster):
     program = "import os\nos.setsid()\n" + CHAIN
-    command = [HIVE, "lock", "--ttl", "3s", "job", "--", "sh", "-c", '"$0" -c "$1"; echo; exec sleep 600', sys.executable, program]
+    command = [HIVE, "lock", *SHORT, "job", "--", "sh", "-c", '"$0" -c "$1"; echo; exec sleep 600', sys.executable, program]
     with subprocess.Popen(command, env=cluster.environment, stdout=subprocess.PIPE, process_group=0) as holder:
 
         def states():
@@ -247,7 +252,7 @@ def test_a_stopped_process_of_the_command_can_clean_up(cluster, case):
     # After a loss, it gets SIGTERM from both hive and its parent.
     worker = "trap 'trap : TERM; echo cleaned; exit' TERM; echo $$; kill -STOP $$; while :; do sleep 0.05; done"
     trap = "trap 'kill $!; wait; exit 1' TERM;" if case != "ends-first" else ""
-    holder = start(cluster, "lock", "--ttl", f"{3 * SLOWNESS}s", "job", "--", "sh", "-c", trap + 'sh -c "$0" & wait', worker)
+    holder = start(cluster, "lock", "--ttl", f"{6 * SLOWNESS}s", "job", "--", "sh", "-c", trap + 'sh -c "$0" & wait', worker)
     pid = int(holder.stdout.readline())
     await_(lambda: state_of(pid) == "T", "it is stopped")
     if case == "lost":
@@ -260,7 +265,7 @@ def test_a_stopped_process_of_the_command_can_clean_up(cluster, case):
 def test_a_command_is_asked_once_to_end_when_the_lock_is_lost(cluster, tmp_path):
     """For many programs, a second SIGTERM means that they have no time to finish."""
     program = f"trap 'echo asked' TERM; echo > {tmp_path}/held; while :; do sleep 0.05; done"
-    holder = start(cluster, "lock", "--ttl", "2s", "job", "--", "sh", "-c", program)
+    holder = start(cluster, "lock", "job", "--", "sh", "-c", program)
     await_((tmp_path / "held").exists, "it holds the lock")
     lease = hive("lease", environment=cluster.environment).stdout.decode().splitlines()[1].split()[0]
     assert hive("lease", "revoke", lease, environment=cluster.environment).returncode == 0
@@ -274,7 +279,7 @@ def test_a_stopped_holder_keeps_the_lock_until_all_processes_of_the_command_have
     script = f"bash -c '{program}' & wait"  # the shell does not pass signals on
     shell = ["env", "--default-signal=QUIT",  # which is ignored if the tests run in the background of a script
              "sh", "-c", f'sleep 600 & echo $! > {tmp_path}/older; exec "$@"', "sh"]  # its child is not of COMMAND
-    holder = subprocess.Popen([*shell, HIVE, "lock", "--ttl", "1s", "job", "--", "sh", "-c", script], env=cluster.environment)
+    holder = subprocess.Popen([*shell, HIVE, "lock", *SHORT, "job", "--", "sh", "-c", script], env=cluster.environment)
     pid = int(await_(lambda: (tmp_path / "pid").exists() and (tmp_path / "pid").read_text().strip(), "it holds the lock"))
     holder.send_signal(number)
     assert end_of(start(cluster, "lock", "job", "true"))[0] == 0
@@ -309,7 +314,7 @@ def test_children_of_the_shell_do_not_end_the_wait(cluster, tmp_path):
 
 def test_an_elected_program_is_started_again_after_an_outage(cluster, tmp_path):
     program = f"trap '' TERM; sleep 9 >&- 2>&- & trap - TERM; echo $HIVE_FENCE >> {tmp_path}/log; exec sleep 600"
-    candidate = start(cluster, "elect", "--ttl", "1s", "--timeout", "1s", "boss", "--", "sh", "-c", program)
+    candidate = start(cluster, "elect", *SHORT, "--timeout", "3s", "boss", "--", "sh", "-c", program)
     await_(lambda: "sleep" in children_of(candidate.pid), "it runs")
     for queen in ("q1", "q2", "q3"):
         cluster.order("pause", queen)
@@ -339,7 +344,7 @@ def test_a_candidate_waits_for_a_cluster_that_does_not_run_yet(cluster, tmp_path
 def test_a_stopped_election_does_not_start_its_program_again(cluster, tmp_path):
     """As when the machine is shut down, and the queens end while the program still does."""
     program = f"cd {tmp_path}; trap 'echo >told' TERM; echo >begun; while :; do sleep 0.05; done"
-    candidate = start(cluster, "elect", "--ttl", "1s", "boss", "--", "sh", "-c", program)
+    candidate = start(cluster, "elect", *SHORT, "boss", "--", "sh", "-c", program)
     await_((tmp_path / "begun").exists, "it runs")
     candidate.terminate()
     await_((tmp_path / "told").exists, "it is asked to end")
@@ -352,8 +357,8 @@ def test_an_elected_program_moves_to_the_next_candidate(cluster, tmp_path):
     candidates = []
     for name in ("one", "two"):
         program = f"echo {name} >> {tmp_path}/log; exec sleep 600"
-        candidates.append(start(cluster, "elect", "--ttl", "1s", "boss", "--", "sh", "-c", program))
-        await_(lambda: get(cluster, "elect/boss").returncode == 0, "somebody leads")
+        candidates.append(start(cluster, "elect", "boss", "--", "sh", "-c", program))
+        await_(lambda: get(cluster, "elect/boss").returncode == 0 and (tmp_path / "log").read_text(), "somebody leads")
     assert (tmp_path / "log").read_text() == "one\n"
     candidates[0].send_signal(signal.SIGTERM)
     assert end_of(candidates[0])[0] == 128 + signal.SIGTERM
@@ -417,7 +422,7 @@ def test_wait_returns_when_the_cluster_is_ready(state):
 def test_a_process_that_cannot_be_killed_is_reported_and_awaited(cluster, form):
     """Like one that sudo has started. A second one must not begin beside it."""
     script = form.format("setpriv --reuid 65534 sh -c 'echo $$; exec sleep 600'")
-    process = subprocess.Popen(["setpriv", "--bounding-set", "-kill", HIVE, "elect", "--ttl", "1s", "db", "--", "sh", "-c", script],
+    process = subprocess.Popen(["setpriv", "--bounding-set", "-kill", HIVE, "elect", "db", "--", "sh", "-c", script],
                                env=cluster.environment, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)  # fmt: skip
     survivor = int(process.stdout.readline())
     hive("del", "elect/db", environment=cluster.environment)
@@ -458,7 +463,7 @@ def test_all_processes_stop_if_a_background_job_uses_the_terminal(cluster, numbe
 def test_a_lock_is_kept_if_the_first_queen_does_not_reach_the_leader(cluster):
     first, _, leader = [node["address"] for node in cluster.ledger()["nodes"]]
     assert hive("members", "transfer", leader, environment=cluster.environment).returncode == 0
-    ttl_s = 4 * SLOWNESS
+    ttl_s = 9 * SLOWNESS  # after a renewal without an answer, a sixth of it is left for another one
     with start(cluster, "lock", "--connect", f"{first},{leader}", "--ttl", f"{ttl_s}s", "a", "--", "sleep", str(ttl_s)) as lock:
         await_(lambda: children_of(lock.pid), "the command runs")
         cluster.order("cut", "--one-way", "q1", "q3")

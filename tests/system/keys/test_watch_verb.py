@@ -480,5 +480,5 @@ def test_no_signal_leaves_processes_of_the_program_behind(shared, verb, number, 
 
 def test_an_inherited_alarm_is_not_taken_for_a_signal_of_the_terminal(shared):
     command = [HIVE, "lock", "alarm", "--", "sleep", "30"]
-    result = subprocess.run(command, env=environment(shared), preexec_fn=lambda: signal.alarm(1), check=False)
+    result = subprocess.run(command, env=environment(shared), preexec_fn=lambda: signal.alarm(3), check=False)
     assert result.returncode == 128 + signal.SIGALRM
