@@ -29,7 +29,8 @@ REFUSALS = {307, 503}  # certainly not applied
 class Connections:
     """Open connections to all queens, for one thread."""
 
-    def __init__(self, token):
+    def __init__(self, token, timeout=ANSWER_S):
+        self.timeout = timeout
         self.headers = {"Authorization": f"Bearer {token}"} if token else {}
         self.open = {}
 
@@ -39,7 +40,7 @@ class Connections:
         fresh = address not in self.open
         try:
             if fresh:
-                connection = http.client.HTTPConnection(address, timeout=ANSWER_S)
+                connection = http.client.HTTPConnection(address, timeout=self.timeout)
                 connection.connect()
                 self.open[address] = connection
         except OSError as error:
@@ -69,7 +70,7 @@ def fill(cluster, count, threads=8):
     problems = []
 
     def write(first):
-        connections = Connections(cluster.token)
+        connections = Connections(cluster.token, PATIENCE_S)
         for number in range(first, count, threads):
             status, _, body = connections.call(leader, "PUT", f"/kv/filler/{number % 500}", b"x" * 100, {})
             if status not in (200, 201):
@@ -276,12 +277,16 @@ class Turmoil:
             queen.process.wait(PATIENCE_S)
             queen.start()
 
-    def run(self, seconds):
-        """Injects faults for this time."""
+    def run(self, seconds, more_than=0):
+        """Injects faults for this time; on a busy machine, until more than so many puts and gets were answered."""
         deadline = time.monotonic() + seconds
 
+        def is_enough():
+            answered = min(sum(client.counts[kind] for client in self.clients) for kind in ("put", "get"))
+            return time.monotonic() >= deadline + (0 if answered > more_than else PATIENCE_S)
+
         def hurt_queens():
-            while time.monotonic() < deadline and not any(client.error for client in self.clients):
+            while not is_enough() and not any(client.error for client in self.clients):
                 self.dice.choices(list(self.chances), self.chances.values())[0]()
 
         self.run_during(hurt_queens)

@@ -309,7 +309,7 @@ def test_repeated_compare_and_sets_under_faults_are_linearizable(start_cluster, 
     differs from the answer."""
     cluster = start_cluster(queens=3)
     turmoil = Turmoil(cluster, keys=3, keyed=1.0)
-    turmoil.run(3 * SLOWNESS)
+    turmoil.run(3 * SLOWNESS, more_than=20)
     print(turmoil.summary())
     problem = check(turmoil.history, tmp_path / "history")
     assert problem is None, f"{problem}\n{turmoil.summary()}"

@@ -15,7 +15,7 @@ SECONDS = float(os.environ.get("HIVE_TURMOIL_SECONDS", 5 * SLOWNESS))
 def test_the_history_of_clients_under_faults_is_linearizable(start_cluster, tmp_path):
     cluster = start_cluster(queens=5)
     turmoil = Turmoil(cluster, keys=6)
-    turmoil.run(SECONDS)
+    turmoil.run(SECONDS, more_than=100)
     print(turmoil.summary())
     problem = check(turmoil.history, tmp_path / "history")
     assert problem is None, f"{problem}\n{turmoil.summary()}"
