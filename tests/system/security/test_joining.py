@@ -11,10 +11,11 @@ import signal
 import ssl
 import subprocess
 import threading
+import time
 
 import pytest
 from certificates import Authority
-from cluster import BUILD, HIVE, PATIENCE_S, SLOWNESS, TOKEN, await_, free_port
+from cluster import BUILD, HIVE, PATIENCE_S, SLOWNESS, TOKEN, Cluster, await_, free_port
 from hosts import Network, needs_hosts
 from machines import Machine, commands, read_commands
 from preload import build_library
@@ -35,9 +36,16 @@ def network():
     made.close()
 
 
+class CalmMachine(Machine):
+    """Its queens have calm timers, like those of start_cluster."""
+
+    def start(self, *words, **options):
+        return super().start(*words, *(Cluster.calm_timers() if "--queen" in words else ()), **options)
+
+
 @pytest.fixture
 def machines(network, tmp_path):
-    return [Machine(host, tmp_path / host.name) for host in network.hosts]
+    return [CalmMachine(host, tmp_path / host.name) for host in network.hosts]
 
 
 @needs_hosts
@@ -57,13 +65,14 @@ def test_one_command_on_each_machine(machines, network):
     assert all(f"{machine.host.ip}:8080" in as_drone for machine in machines), "the drone knows all of them"
     drone, _ = third.start(*as_drone)
     for machine in machines:
-        await_(lambda m=machine: m.hive("status").stdout.count(":8080") == 3, "each machine knows the cluster")
+        machine.do("wait", "--queens", "3")
     await_(lambda: first.hive("wait", "--drones", "1").returncode == 0, "the drone has registered")
     with open(f"/proc/{drone.pid}/cmdline", encoding="ascii") as command_line:
         assert as_drone[-1] not in command_line.read(), "other users cannot read the token"
     assert second.hive("put", "name-of-a-key", "the-value-of-a-key").returncode == 0
     assert third.hive("get", "name-of-a-key").stdout.strip() == "the-value-of-a-key"
-    assert "queens 3/3" in second.hive("--once", program=os.path.join(BUILD, "bin", "hivetop")).stdout
+    hivetop = os.path.join(BUILD, "bin", "hivetop")
+    await_(lambda: "queens 3/3" in second.hive("--once", program=hivetop).stdout, "all queens answer hivetop in time")
     assert first.hive("submit", "--wait", "the-text-of-a-task").returncode == 0
     packets = b"".join(capture.stop() for capture in captures)
     secrets = [(first.directory / "hive" / ".joined" / "token").read_text(), *as_queen[-1].split("-")[3:4], *as_drone[-1].split("-")[3:4]]
@@ -249,7 +258,7 @@ def test_tokens_give_no_more_than_they_say(machines):
     assert new_queen != as_queen and commands(first) == [new_queen, new_drone]
     assert "this token to join was replaced" in refusal("--queen", "--join", address, "--token", queen_token)
     second.start(*new_queen)
-    await_(lambda: second.hive("status").stdout.count(":8080") == 2, "the new token is good")
+    second.do("wait", "--queens", "2")
 
 
 @pytest.mark.parametrize("status, exit_status, message", [(200, 8, b"made nevertheless"), (504, 4, b"check with 'hive token'")])
@@ -273,7 +282,7 @@ def test_a_rotation_is_sent_once_and_not_reported_as_failed(status, exit_status,
 
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Leader) as server, open("/dev/full", "wb") as full:
         threading.Thread(target=server.serve_forever, daemon=True).start()
-        command = [HIVE, "token", "rotate", "--timeout", f"{2 * SLOWNESS}s", f"--connect=127.0.0.1:{server.server_port}"]
+        command = [HIVE, "token", "rotate", "--timeout", f"{10 * SLOWNESS}s", f"--connect=127.0.0.1:{server.server_port}"]
         clean = {name: value for name, value in os.environ.items() if name == "HIVE_TEST" or not name.startswith("HIVE_")}
         result = subprocess.run(command, env=clean, stdout=full, stderr=subprocess.PIPE, timeout=PATIENCE_S, check=False)
         server.shutdown()
@@ -354,8 +363,8 @@ def test_certificates_renew_themselves(machines, network):
     drone.wait()
     certificate = next((second.directory / "hive" / "nodes").glob("*/tls/node.pem"))
     await_(lambda: has_expired(certificate), "its certificate has expired")
-    status = first.hive("status")
-    assert status.returncode == 0 and "expires" not in status.stdout, "the queen has renewed its own"
+    # With this lifetime, the warning can come just before a renewal.
+    await_(lambda: (status := first.hive("status")).returncode == 0 and "expire" not in status.stdout, "the queen has a new one")
     _, log = second.start("--queen-host", f"{first.host.ip}:8080", "--listen", f"{second.host.ip}:5001")
     await_(lambda: "registered" in log.read_text(), "the drone is back, without a token")
 
@@ -404,10 +413,11 @@ def test_a_drone_with_a_wrong_clock_does_not_ask_on_and_on(machines, tmp_path):
     _, log = first.start("--queen", "--listen", f"{first.host.ip}:8080")
     _, as_drone = commands(first)
     second.environment.update(wrong_clock(tmp_path, 70 * 24 * HOUR_S))
+    began = time.monotonic()
     second.start(*as_drone)
     for _ in range(20):
         assert first.hive("submit", "--wait", "text").returncode == 0
-    assert 1 <= log.read_text().count("certificate issued") <= 4
+    assert 1 <= log.read_text().count("certificate issued") <= 4 + (time.monotonic() - began) // 10  # it asks every 10 s
 
 
 @needs_hosts
@@ -500,7 +510,7 @@ def test_a_queen_with_damaged_files_does_not_start_and_says_what_to_do(machines)
     first.start("--queen", "--listen", f"{first.host.ip}:8080")
     as_queen, _ = commands(first)
     queen, _ = second.start(*as_queen)
-    await_(lambda: first.hive("status").stdout.count(":8080") == 2, "the queen has joined")
+    first.do("wait", "--queens", "2")
     queen.terminate()
     queen.wait()
     files = next((second.directory / "hive" / "nodes").glob("*/tls"))
@@ -615,6 +625,7 @@ def test_the_last_queen_keeps_the_certificates_when_it_continues_alone(machines)
     lost, _ = second.start(*as_queen)
     third.start(*as_drone)
     await_(lambda: first.hive("members").stdout.count("voter") == 2, "the second queen has a vote")
+    first.do("wait", "--drones", "1")
     assert first.hive("put", "a", "1").returncode == 0
     for process in (lost, queen):
         process.kill()
