@@ -1,6 +1,7 @@
 """The key-value store over HTTP: reads, writes, conditions, listings, and exact answers if an outcome is unknown."""
 
 import base64
+import contextlib
 import subprocess
 import threading
 import urllib.parse
@@ -396,7 +397,12 @@ def test_an_unconfirmed_write_is_unknown_and_later_applied_or_not(start_cluster)
         assert outcome.status in (307, 503), outcome
     assert (outcome.status, outcome.problem) == (504, "unknown-outcome")
     key = f"doubt/{attempt}"
-    cluster.put("after", b"")  # from here on it is either applied or lost
+
+    def write_another():
+        with contextlib.suppress(Unknown):  # the timeout is short, and the followers may begin an election
+            return cluster.put("after", b"")
+
+    await_(write_another, "a later write is confirmed")  # from here on it is either applied or lost
     value = cluster.get(key)
     assert value in (None, b"x")
     for queen in cluster.queens:

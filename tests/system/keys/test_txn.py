@@ -6,7 +6,7 @@ import threading
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
-from cluster import TOKEN, Unknown, hive
+from cluster import TOKEN, Unknown, await_, hive
 from watcher import Watch
 
 SMILE = "/wD+"  # no text
@@ -203,7 +203,7 @@ def test_transfers_keep_the_sum_while_leaders_fail(start_cluster):
             except Unknown:
                 pass
 
-    threads = [threading.Thread(target=transfer, args=(number,)) for number in range(3)]
+    threads = [threading.Thread(target=transfer, args=(number,), daemon=True) for number in range(3)]
     for thread in threads:
         thread.start()
     for _ in range(2):
@@ -211,8 +211,7 @@ def test_transfers_keep_the_sum_while_leaders_fail(start_cluster):
         leader.kill()
         leader.start()
         cluster.await_leader()
-        while sum(done) < before + 20 and not wrong:
-            pass
+        await_(lambda before=before: sum(done) >= before + 20 or wrong, "the transfers go on")
     is_over.set()
     for thread in threads:
         thread.join()

@@ -127,7 +127,7 @@ def test_a_watch_continues_after_any_id_at_any_queen(shared):
 
 def test_an_id_that_is_ahead_of_the_queen_is_waited_for(shared):
     now = index_of(shared.put("ahead/a", b"1"))
-    with Watch(shared.queens[0], now + 3, prefix="ahead/") as watch:
+    with Watch(shared.followers()[0], now + 3, prefix="ahead/") as watch:  # a leader waits for only 2 s
         for i in range(5):
             shared.put(f"ahead/{i}", b"2")
         assert watch.next("put").index == now + 4
@@ -177,7 +177,7 @@ def test_a_quiet_stream_sends_its_progress(shared):
         start = watch.next("start")
         index = index_of(shared.put("noise", b"1"))
         await_(lambda: "alive" in watch.comments, "a sign of life")
-        assert int(watch.last_id) >= index > start.index  # the id from which to resume rises, too
+        await_(lambda: int(watch.last_id) >= index > start.index, "the id from which to resume has risen, too")
 
 
 @pytest.mark.parametrize("place", ["x", "-1", "1x", "", "99999999999999999999999"])
@@ -260,9 +260,9 @@ def test_a_queen_without_a_leader_ends_its_streams(start_cluster):
     left = cluster.queens[0]
     with Watch(left) as watch:
         watch.next("start")
+        begin = time.monotonic()
         for queen in cluster.queens[1:]:
             queen.kill()
-        begin = time.monotonic()
         assert watch.next() is None and watch.ended_cleanly
         assert time.monotonic() - begin > 3  # an election does not end a watch
     with pytest.raises(Refused) as refused:

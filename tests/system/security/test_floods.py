@@ -341,19 +341,27 @@ def test_a_read_goes_on_to_the_next_queen_if_one_only_answers_health_checks(star
     cluster = start_cluster(queens=1)
     queen = cluster.await_leader()
     cluster.put("a", b"1")
+    health, reads = queen.health(), []
 
     class Silent(Braggart):
         def do_GET(self):
             if self.path.startswith("/healthz"):
-                self.answer(queen.health())
+                self.answer(health)
             else:
+                reads.append(self.path)
                 self.rfile.read()  # until the client gives up
 
     with serve(Silent) as address:
-        connect = f"--connect={address},{queen.address}"
-        assert hive("get", "--timeout", f"{4 + SLOWNESS}s", connect, "a").stdout == b"1"
+
+        def get(timeout):
+            """None if the first health check took so long that the client has skipped this address."""
+            reads.clear()
+            result = hive("get", "--timeout", timeout, f"--connect={address},{queen.address}", "a")
+            return result if reads else None
+
+        assert await_(lambda: get(f"{7 + SLOWNESS}s"), "the silent one is asked").stdout == b"1"
         # A short time is not divided: a lock could then never be renewed in a slow cluster.
-        assert hive("get", "--timeout", "2s", connect, "a").returncode == 3
+        assert await_(lambda: get("2s"), "the silent one is asked").returncode == 3
 
 
 @pytest.mark.parametrize("status", [200, 503])

@@ -206,7 +206,7 @@ def test_a_drone_is_unsigned_only_while_another_process_has_its_port(start_clust
 
 
 def test_a_process_on_a_dead_drones_port_learns_no_secret(start_cluster):
-    cluster = start_cluster(queens=1, drones=1, queen_options=["--drone-suspect", "600ms", "--drone-lost", "1500ms",
+    cluster = start_cluster(queens=1, drones=1, queen_options=["--drone-suspect", "600ms", "--drone-lost", "4s",
                                                                "--drone-heartbeat", "200ms"])  # fmt: skip
     cluster.await_drones()
     leader, drone = cluster.await_leader(), cluster.drones[0]
@@ -343,8 +343,8 @@ def test_a_program_that_passes_connections_on_cannot_make_a_watch_skip_changes(s
     before, skipped, _ = (cluster.put(key, b"").json()["index"] for key in ("a", "b", "c"))
     with Relay(cluster.queens[0]) as relay:
         leader = cluster.await_leader()
-        watch = "watch", "--timeout", "1s", "--count", "1", "--after", str(before)
+        watch = "watch", "--count", "1", "--after", str(before)
         assert b"\tb\t" in verb(cluster, leader, *watch).stdout
         relay.change_request = lambda data: re.sub(rb"(Last-Event-ID: .*\n)?\r\n$", b"Last-Event-ID: %d\r\n\r\n" % skipped, data)
-        attacked = verb(cluster, leader, *watch)
+        attacked = verb(cluster, leader, *watch, "--timeout", "1s")
         assert attacked.returncode != 0 and not attacked.stdout

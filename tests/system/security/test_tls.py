@@ -128,13 +128,18 @@ def test_nobody_gets_a_key_that_is_in_the_file_of_the_authority(authority, start
     assert b"PRIVATE KEY" not in curl.stdout
 
 
+def await_complaint(text, words, environment):
+    """The client tries until its timeout, so that is short. On a busy machine, it may get no answer at all in this time."""
+    await_(lambda: text in hive(*words, "--timeout", "1s", environment=environment).stderr, f"the client says {text}")
+
+
 def test_a_client_without_tls_learns_what_it_lacks(authority, start_cluster):
     queen = start_cluster(queens=1, queen_options=authority.options(), authority=authority.path).await_leader()
     answer = call(queen.address, "GET", "/kv/a")
     assert (answer.status, answer.problem) == (421, "tls-required")
     environment = {**os.environ, "HIVE_CONNECT": queen.address, "HIVE_TOKEN": TOKEN}
     for words in (["get", "a"], ["watch", "a"], ["wait"]):
-        assert b"HIVE_TLS_CA" in hive(*words, "--timeout", "1s", environment=environment).stderr
+        await_complaint(b"HIVE_TLS_CA", words, environment)
     assert b"HIVE_TLS_CA" in hive("status", environment=environment).stdout
     once = subprocess.run([os.path.join(BUILD, "bin", "hivetop"), "--once"], env=environment, capture_output=True, check=False)
     assert b"HIVE_TLS_CA" in once.stderr
@@ -142,12 +147,10 @@ def test_a_client_without_tls_learns_what_it_lacks(authority, start_cluster):
 
 def test_a_client_refuses_a_server_of_another_authority(authority, start_cluster, tmp_path):
     cluster = start_cluster(queens=1, queen_options=authority.options(), authority=authority.path)
-    result = hive("get", "a", "--timeout", "1s", environment=client(cluster, Authority(tmp_path, "other")))
-    assert b"its certificate was signed by another CA than this cluster's" in result.stderr
+    environment = client(cluster, Authority(tmp_path, "other"))
+    await_complaint(b"its certificate was signed by another CA than this cluster's", ["get", "a"], environment)
     other_host = start_cluster(queens=1, queen_options=authority.options("moved", ["10.1.2.3"]), wait=False)
-    environment = client(other_host, authority)
-    await_(lambda: b"its certificate is for another address" in hive("get", "a", "--timeout", "1s", environment=environment).stderr,
-           "the client names the reason")
+    await_complaint(b"its certificate is for another address", ["get", "a"], client(other_host, authority))
 
 
 def test_an_open_hivetop_knows_the_next_cluster_of_the_same_name(authority, start_cluster, tmp_path):
@@ -264,6 +267,7 @@ def test_certificates_that_expire_soon_are_named(start_cluster, tmp_path):
         for node in (cluster.queens[0], cluster.drones[0]):
             node.environment = {**node.environment, **wrong_clock(tmp_path, 35 * 24 * HOUR_S)}
             node.restart()
+            await_(node.is_up, f"{node} is up")
         cluster.await_leader()
         warnings = [warning["type"] for warning in cluster.queens[0].health()["warnings"]]
         assert warnings.count("certificate") == number

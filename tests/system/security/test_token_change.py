@@ -25,7 +25,7 @@ def test_the_token_is_changed_while_the_cluster_works(start_cluster, tmp_path):
             cluster.token = first if second else NEW
             cluster.await_leader()
             assert cluster.put("a", first.encode()).status in (200, 201)
-        cluster.await_drones()
+        cluster.await_ready()
         task = cluster.request("POST", "/submit_task", {"exec": {"argv": ["true"]}}).json()["id"]
         cluster.await_task(task)
         for queen in cluster.queens:
