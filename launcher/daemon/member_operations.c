@@ -19,6 +19,7 @@
 
 #define FORMED_TIMEOUT_MS 5000 /* for a starting cluster, if the request is to add a queen */
 #define FORCE_AFTER_MS    3000 /* a forced removal tries the regular way for this time */
+#define ELECTION_MS       3000 /* for all queens to follow a new leader */
 #define TURN_TIMEOUT_MS   7000 /* for other wipes and removals; leaves NODES_GRACE_MS before the deadline */
 #define REMOVE_TIMEOUT_MS 6000 /* more than the queens take to answer without a majority */
 #define DISMISS_MS        2000 /* to tell the queens of a removed drone; enough for an election */
@@ -94,13 +95,25 @@ void advance_add(struct operation *operation, int64_t now_ms)
 
 /* ---- remove ---- */
 
-/* Removing or wiping the queen keeps the majority, or is forced; if not, the request is answered. */
-static bool check_quorum(struct operation *operation, const char *name)
+/* Starts again with the status of the queens: there may be another leader. */
+static void retry_removal(struct operation *operation, int64_t now_ms)
+{
+    operation->phase = PHASE_NEW;
+    operation->due_ms = now_ms + RETRY_MS;
+}
+
+/* Removing or wiping the queen keeps the majority, or is forced; if not, the request is answered or retried. */
+static bool check_quorum(struct operation *operation, const char *name, int64_t now_ms)
 {
     bool is_removal = operation->request->verb == CONTROL_REMOVE;
     struct quorum quorum = quorum_of(&operation->status, name);
     if (operation->request->is_forced || quorum_survives(&quorum, is_removal))
         return true;
+    /* A queen that runs and does not count may be about to hear from a new leader. */
+    if (quorum.live_voters < operation->status.count && now_ms < operation->begun_ms + ELECTION_MS) {
+        retry_removal(operation, now_ms);
+        return false;
+    }
     char advice[64];
     snprintf(advice, sizeof advice, "use 'launcher add %s'", operation->nodes->sys->member);
     if (quorum.voters == 0)
@@ -259,13 +272,6 @@ static void send_change(struct operation *operation, const char *leader, size_t 
     operation->phase = PHASE_REMOVING;
 }
 
-/* Starts again with the status of the queens: there may be another leader. */
-static void retry_removal(struct operation *operation, int64_t now_ms)
-{
-    operation->phase = PHASE_NEW;
-    operation->due_ms = now_ms + RETRY_MS;
-}
-
 static void remove_member(struct operation *operation, size_t i, int64_t now_ms)
 {
     const struct hive_cluster_file_node *node = &operation->nodes->cluster_file->nodes[i];
@@ -340,9 +346,7 @@ static void remove_drone(struct operation *operation, size_t i)
 void advance_remove(struct operation *operation, int64_t now_ms)
 {
     size_t i;
-    bool is_found =
-        operation->name_count ? find_name(operation, operation->names[0], &i) : find_target(operation, &i);
-    if (!is_found)
+    if (!find_target(operation, &i))
         return;
     const struct hive_cluster_file *cluster_file = operation->nodes->cluster_file;
     const char *name = cluster_file->nodes[i].name;
@@ -355,7 +359,7 @@ void advance_remove(struct operation *operation, int64_t now_ms)
     else if (layout_count(cluster_file, HIVE_ROLE_QUEEN) == 1)
         answer_problem(operation, 409, "last-voter",
                        "%s is the last queen: 'launcher stop' ends the whole cluster", name);
-    else if (check_quorum(operation, name))
+    else if (check_quorum(operation, name, now_ms))
         remove_member(operation, i, now_ms);
 }
 
@@ -364,12 +368,11 @@ void advance_remove(struct operation *operation, int64_t now_ms)
 void advance_wipe(struct operation *operation, int64_t now_ms)
 {
     size_t i;
-    (void)now_ms;
     if (!find_target(operation, &i) || !check_node(operation, i))
         return;
     const struct hive_cluster_file_node *file_node = &operation->nodes->cluster_file->nodes[i];
     struct node *node = operation->nodes->items[i];
-    if (file_node->role == HIVE_ROLE_QUEEN && !check_quorum(operation, file_node->name))
+    if (file_node->role == HIVE_ROLE_QUEEN && !check_quorum(operation, file_node->name, now_ms))
         return;
     node->must_wipe = true;
     node->plan.wanted = RUN_RUNNING;

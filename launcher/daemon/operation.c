@@ -187,6 +187,8 @@ int find_targets(struct operation *operation, const char *target, bool allows_ma
 
 bool find_target(struct operation *operation, size_t *i)
 {
+    if (operation->name_count) /* a word such as "leader" must mean the same node when the step is retried */
+        return find_name(operation, operation->names[0], i);
     size_t *found = hive_calloc(operation->nodes->cluster_file->node_count, sizeof *found), count;
     int result = find_targets(operation, operation->request->node, false, NULL, 0, found, &count);
     *i = found[0];

@@ -217,6 +217,17 @@ def test_two_are_removed_at_once_and_one_that_is_down(state):
     assert set(members(state)) == {node["address"] for node in state.ledger()["nodes"]}
 
 
+@pytest.mark.parametrize("verb", ["remove", "wipe"])
+def test_a_follower_counts_that_has_yet_to_hear_of_the_new_leader(state, verb):
+    start(state)
+    state.order("delay", "queens", "queens", "100ms")
+    state.order("kill", "leader")
+    [dead] = [node["name"] for node in state.ledger()["nodes"] if not node["pid"]]
+    others = [address(state, name) for name in names(state) if name != dead]
+    await_(lambda: any(call(each, "GET", "/healthz", token=None).json()["raft_state"] == "LEADER" for each in others), "one has won")
+    state.order(verb, dead)
+
+
 def test_a_removal_that_would_cost_the_majority_is_refused(state):
     start(state)
     state.order("kill", "q1")
