@@ -7,7 +7,7 @@ import shutil
 
 import pytest
 from certificates import Authority
-from cluster import PATIENCE_S, ROOT, await_, call, free_port, hive
+from cluster import PATIENCE_S, ROOT, SLOWNESS, await_, call, free_port, hive
 from hosts import needs_hosts, open_network
 from programs import start_drone
 from traffic import Traffic, visit
@@ -33,7 +33,7 @@ class Shop:
         environment = {**self.cluster.environment, "HIVE_CONNECT": ",".join(queen.address for queen in self.cluster.queens)}
         if self.cluster.authority:
             environment["HIVE_TLS_CA"] = self.cluster.authority
-        result = hive(*arguments, environment=environment, timeout=3 * PATIENCE_S)
+        result = hive(*arguments, f"--timeout={2 * PATIENCE_S}s", environment=environment, timeout=3 * PATIENCE_S)
         assert result.returncode == status, result
 
     def apply(self, status=0):
@@ -110,7 +110,8 @@ def hosts():
 def test_on_three_hosts_with_tls(hosts, start_cluster, tmp_path):
     authority = Authority(tmp_path)
     tls = authority.options(hosts=[host.ip for host in hosts])
-    shop = Shop(start_cluster(hosts=hosts, queen_options=tls, drone_options=tls, authority=authority.path))
+    timers = ["--election-timeout", f"{2 * SLOWNESS}-{4 * SLOWNESS}s"]  # on a busy machine, a handshake can take over a second
+    shop = Shop(start_cluster(hosts=hosts, queen_options=[*tls, *timers], drone_options=tls, authority=authority.path))
     shop.edit("hive.yaml", "--bind, 127.0.0.1", '--protected-mode, "no"')
     shop.edit("hive.yaml", "http: 8000", 'http: "0.0.0.0:8000"')
     shop.edit("secrets.env", "SHOP_KEY", "LISTEN=0.0.0.0\nSHOP_KEY")
