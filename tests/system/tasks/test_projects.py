@@ -200,7 +200,7 @@ def test_a_service_gets_a_new_mode_link_or_empty_folder_and_a_job_runs_again_as_
 
 @pytest.mark.parametrize("key_mode, change", [(0o600, "chmod g+w a/b a/b/large"), (0o644, "chmod -R go= a")])
 def test_another_umask_does_not_run_a_job_again_whose_files_were_freed(start, key_mode, change):
-    cluster = start(f"--keep-files={SLOWNESS}s")
+    cluster = start(f"--keep-files={3 * SLOWNESS}s")  # also the time from an upload to its task
     write("hive.yaml", "name: shop\njobs:\n  migrate: {command: ['true'], files: [a/b]}\n")
     write("a/b/large", noise(MB))
     write("a/b/key", mode=key_mode)

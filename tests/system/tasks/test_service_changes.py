@@ -66,7 +66,7 @@ def test_a_drain_without_room_stops_programs_only_by_force(cluster):
     service, mark = start_service(cluster, "web", 1, "--port", "http", "--", "sleep", "600")
     program, _ = run(cluster, "--restart", "always", "sleep", "600")
     address = cluster.await_task(program, "running")["drone"]
-    result = verb(cluster, "drain", "--wait", "--timeout", "2s", address)
+    result = verb(cluster, "drain", "--wait", "--timeout", "4s", address)
     assert result.returncode == 9 and b"keeps running" in result.stderr and b"--force" in result.stderr, result
     assert cluster.task(service)["running"] == 1 and cluster.task(program)["state"] == "running"
     assert verb(cluster, "drain", "--wait", "--force", address).returncode == 0

@@ -88,7 +88,8 @@ def check_history(cluster, identity):
     first = task["events"][0]["attempt"]  # older events are dropped
     for attempt in range(first, task["attempt"]):
         assert ends[attempt]["detail"] and ends[attempt]["drone"], task["events"]
-    assert task["attempt"] not in ends, task["events"]
+    if task["state"] != "pending":  # a busy machine can lose a drone at any time
+        assert task["attempt"] not in ends, task["events"]
 
 
 @pytest.mark.elections

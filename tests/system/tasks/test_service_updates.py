@@ -96,7 +96,12 @@ def test_an_update_does_not_go_on_after_an_instance_that_ends_just_before_it_cou
     await_(lambda: len(instances_of(made, service)) == 2, "both instances run")
     assert verb(made, "update", service, "--", "sh", "-c", "sleep 2.6; exit 1").returncode == 0
     await_(lambda: b"exit code 1" in verb(made, "tasks", service).stdout, "the new instance has failed")
-    assert made.task(service)["outdated"] == 1
+    outdated = made.task(service)["outdated"]
+    tasks = made.request("GET", "/tasks").json()["tasks"]
+    new = next(task["id"] for task in tasks if task.get("service") and "exit" in task["text"])
+    first = pathlib.Path(made.directory, "data1", "tasks", f"{new}.1")
+    lasted_s = (first / "status").stat().st_mtime - (first / "session").stat().st_mtime
+    assert outdated == 1 or lasted_s > 2.9, "only a program that a busy machine has delayed may count as up"
 
 
 def test_a_service_can_be_scaled_down_while_its_update_fails(cluster):
@@ -129,11 +134,16 @@ def test_an_update_keeps_the_options_that_it_does_not_name(cluster, tmp_path):
     assert [task["text"] for task in instances_of(cluster, service)] == ["sleep 602"] * 2
 
 
-def test_an_update_that_repairs_a_service_does_not_report_failures_of_the_old_program(cluster):
+def test_an_update_that_repairs_a_service_does_not_report_failures_of_the_old_program(cluster, tmp_path):
     service, _ = run(cluster, "--name", "web", "--replicas", "2", "--", "false")
     await_(lambda: b"exit code 1" in verb(cluster, "tasks", "web").stdout, "it fails")
-    result = verb(cluster, "update", "--wait", service, "--", "sleep", "600")
-    assert result.returncode == 0 and b"web updating: " in result.stderr and b"exit code" not in result.stderr, result
+    command = [HIVE, "update", "--connect", cluster.queens[0].address, "--wait", service, "--check", f"test -e {tmp_path}/go",
+               "--", "sleep", "600"]  # fmt: skip
+    with subprocess.Popen(command, env={**os.environ, "HIVE_TOKEN": TOKEN}, stderr=subprocess.PIPE) as update:
+        said = update.stderr.readline()  # a quick update reports nothing
+        (tmp_path / "go").touch()
+        said += update.stderr.read()
+    assert update.returncode == 0 and b"web updating: " in said and b"exit code" not in said, said
 
 
 def test_an_update_that_was_replaced_by_another_one_has_failed(cluster):

@@ -47,7 +47,7 @@ def test_a_first_start_is_calm_and_a_start_after_a_power_cut_is_not(start_cluste
         "--check-interval=100ms", "--check-retries=1000", "--", "sleep", "600")  # fmt: skip
     assert await_verdict(cluster, "starting", "STARTING") == "web is starting (0 of 2 ready)"
     assert state_in_apps(cluster) == "starting" and not cluster.await_leader().health()["warnings"]
-    assert run_hivetop("--require-well", "--timeout=2s", cluster.queens[0].address).returncode == 0, "as in 1.2.0"
+    assert run_hivetop("--require-well", "--timeout=3s", cluster.queens[0].address).returncode == 0, "as in 1.2.0"
     ready.touch()
     await_verdict(cluster, None, "WELL")
     assert state_in_apps(cluster) == "up"

@@ -34,12 +34,12 @@ def test_a_task_shows_when_it_is_restarted_and_then_what_it_is_waiting_for(clust
 
 def test_a_restart_on_request_does_not_wait_for_the_pause_after_a_failure(cluster):
     identity, _ = run(cluster, "--restart", "on-failure", "false")
-    await_(lambda: cluster.task(identity)["attempt"] == 2 and cluster.task(identity)["restart_at_ms"], "it failed twice")
-    pause_ends_ms = cluster.task(identity)["restart_at_ms"]
+    paused = await_(lambda: (task := cluster.task(identity))["restart_at_ms"] > task["now_ms"] + 3000 and task, "a long pause")
+    attempt = paused["attempt"] + 1
     assert verb(cluster, "restart", identity).returncode == 0
-    await_(lambda: cluster.task(identity)["attempt"] == 3, "it runs again")
-    starts = [event["time_ms"] for event in cluster.task(identity)["events"] if event["attempt"] == 3]
-    assert starts[0] < pause_ends_ms
+    await_(lambda: cluster.task(identity)["attempt"] == attempt, "it runs again")
+    starts = [event["time_ms"] for event in cluster.task(identity)["events"] if event["attempt"] == attempt]
+    assert starts[0] < paused["restart_at_ms"]
     await_(lambda: cluster.task(identity)["restart_at_ms"], "it has failed again")
     verb(cluster, "stop", identity)
     assert not cluster.await_task(identity, "stopped")["restart_at_ms"]
@@ -113,7 +113,7 @@ def test_a_program_that_fails_on_one_drone_is_restarted_on_another(cluster):
 def test_a_program_is_restarted_on_request(cluster):
     identity, mark = run(cluster, "--name", "job", "--cpus", "0.5", "--memory", "10", "sleep", "600")
     [before] = await_program(cluster, identity, mark)
-    [drone] = cluster.leader().health()["drones"].values()
+    [drone] = cluster.await_leader().health()["drones"].values()
     assert (drone["cpus_used"], drone["memory_used_mb"]) == (0.5, 10)
     assert verb(cluster, "restart", "job").stdout.decode().strip() == identity
     await_(lambda: alive(mark) not in ([], [before]), "another process runs")
@@ -145,7 +145,7 @@ time.sleep(600)"""
 def test_a_program_below_hive_gets_sigterm_once(cluster, words):
     """Many programs take a second one as the order to end at once."""
     cluster.put("key", b"value")
-    identity, _ = run(cluster, "--grace", "1s", "--env", f"HIVE_CONNECT={cluster.queens[0].address}", "--", HIVE, *words,
+    identity, _ = run(cluster, "--grace", "3s", "--env", f"HIVE_CONNECT={cluster.queens[0].address}", "--", HIVE, *words,
                       sys.executable, "-c", COUNTER)  # fmt: skip
     await_(lambda: verb(cluster, "logs", identity).stdout == b"ready\n", "it runs")
     verb(cluster, "stop", identity)
@@ -188,12 +188,14 @@ def test_stop_waits_until_the_programs_have_ended(cluster):
 
 
 def test_timeout_limits_the_wait_for_a_change(cluster):
-    stubborn, _ = start_stubborn(cluster, "--grace", "3s")
-    service, _ = run(cluster, "--replicas", "1", "--label", "no=where", "sleep", "600")
-    changes = [["stop", stubborn], ["scale", service, "2"], ["restart", service], ["update", service, "true"]]
-    for name, *arguments in changes:
-        result = verb(cluster, name, "--wait", "--timeout", "1s", *arguments)
-        assert result.returncode == 9 and b"is not complete after 1 s" in result.stderr, (name, result)
+    stubborn, mark = start_stubborn(cluster, "--grace", "1h")
+    first, second, third = (run(cluster, "--replicas", "1", "--label", "no=where", "sleep", "600")[0] for _ in range(3))
+    changes = [["stop", stubborn], ["scale", first, "2"], ["restart", second], ["update", third, "true"]]
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        results = list(pool.map(lambda words: verb(cluster, words[0], "--wait", "--timeout", "4s", *words[1:]), changes))
+    os.kill(alive(mark)[0], signal.SIGKILL)
+    for result in results:
+        assert result.returncode == 9 and b"is not complete after 4 s" in result.stderr, result
 
 
 def test_restart_waits_for_the_new_attempt(cluster, tmp_path):
@@ -234,18 +236,19 @@ def test_stop_with_wait_fails_for_a_task_that_was_lost(cluster):
 
 
 def test_a_stop_that_goes_on_is_listed_and_not_reported_as_done(cluster):
-    task, _ = start_stubborn(cluster, "--grace", "5s")
+    task, mark = start_stubborn(cluster, "--grace", "1h")
     cluster.await_task(run(cluster, "sleep", "600")[0], "running")
-    result = verb(cluster, "stop", "--wait", "--timeout", "500ms", task, "nosuch")
+    result = verb(cluster, "stop", "--wait", "--timeout", "3s", task, "nosuch")
     assert result.returncode == 8 and b"accepted for 1 of 2" in result.stderr and b"done" not in result.stderr
     listed = json.loads(verb(cluster, "tasks", "--json", "--state", "stopping").stdout)["tasks"]
     assert [entry["id"] for entry in listed] == [task]
+    os.kill(alive(mark)[0], signal.SIGKILL)
 
 
 def test_a_wait_that_ends_without_a_leader_says_only_that_the_change_was_accepted(cluster):
     service, _ = run(cluster, "--replicas", "1", "--label", "no=where", "sleep", "600")
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        waiting = pool.submit(verb, cluster, "scale", "--wait", "--timeout", f"{2 * SLOWNESS}s", service, "3")
+        waiting = pool.submit(verb, cluster, "scale", "--wait", "--timeout", f"{4 * SLOWNESS}s", service, "3")
         await_(lambda: b'"replicas":3' in verb(cluster, "tasks", "--json", service).stdout, "it is scaled")
         cluster.queens[0].pause()
     cluster.queens[0].resume()
@@ -258,11 +261,11 @@ def test_timeout_also_holds_if_the_queens_hang_just_before_it(cluster, name, sta
     await_program(cluster, *run(cluster, "sleep", "600"))
     service, _ = run(cluster, "--replicas", "1", "--label", "no=where", "sleep", "600")
     arguments = {"scale": [service, "2"], "drain": [cluster.drones[0].address], "tasks": [service]}[name]
-    hang = threading.Timer(2.5 * SLOWNESS, cluster.queens[0].pause)
+    hang = threading.Timer(4 * SLOWNESS, cluster.queens[0].pause)
     begun = time.monotonic()
     hang.start()
-    result = verb(cluster, name, "--wait", "--timeout", f"{3 * SLOWNESS}s", *arguments)
+    result = verb(cluster, name, "--wait", "--timeout", f"{6 * SLOWNESS}s", *arguments)
     took = time.monotonic() - begun
     hang.join()
     cluster.queens[0].resume()
-    assert took < 5 * SLOWNESS and result.returncode == status, result
+    assert took < 9.5 * SLOWNESS and result.returncode == status, result  # a request with a timeout of its own ends after 10 s

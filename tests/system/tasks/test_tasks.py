@@ -9,7 +9,7 @@ import time
 
 import pytest
 from cluster import HIVE, PATIENCE_S, TOKEN, await_, call
-from programs import IMPATIENT
+from programs import ATTENTIVE, IMPATIENT
 
 EAGER = ["--register-interval", "200ms"]
 
@@ -38,6 +38,7 @@ def lines_of(cluster):
 def test_drones_register_by_themselves(shared):
     shared.await_drones()
     for drone in shared.drones:
+        await_(lambda drone=drone: drone.health()["queen"], "it has the answer, which the first heartbeat can overtake")
         health = drone.health()
         name = "drone-" + hashlib.sha1(drone.address.encode()).hexdigest()
         assert (health["mode"], health["status"], health["id"]) == ("DRONE", "READY", name)
@@ -68,7 +69,8 @@ def test_a_renewed_registration_writes_nothing(start_cluster):
 
 
 def test_a_lost_drone_is_removed_and_registers_again_when_resumed(start_cluster):
-    cluster = start_cluster(queens=3, drones=2, queen_options=IMPATIENT, drone_options=EAGER)
+    timers = [*IMPATIENT[:4], *ATTENTIVE[4:]]  # it is suspect for long enough to be seen
+    cluster = start_cluster(queens=3, drones=2, queen_options=timers, drone_options=EAGER)
     asleep, awake = cluster.drones
     asleep.pause()
     seen = set()
@@ -178,7 +180,7 @@ def test_tasks_wait_for_drones_and_are_done_in_time(start_cluster):
 
 
 def test_a_task_of_a_drone_that_dies_before_starting_it_goes_to_another(start_cluster):
-    cluster = start_cluster(queens=3, drones=1, queen_options=IMPATIENT, drone_options=EAGER)
+    cluster = start_cluster(queens=3, drones=1, queen_options=ATTENTIVE, drone_options=EAGER)
     dying = cluster.drones[0]
     dying.pause()
     identity = cluster.submit("pass me on")
@@ -238,7 +240,7 @@ def test_a_restarted_leader_sends_no_orders_while_it_replays_its_log(start_clust
 
 
 def test_a_task_is_done_although_its_leader_dies_after_accepting_it(start_cluster):
-    cluster = start_cluster(queens=3, drones=2, queen_options=IMPATIENT, drone_options=EAGER)
+    cluster = start_cluster(queens=3, drones=2, queen_options=ATTENTIVE, drone_options=EAGER)
     for _ in range(3):
         leader = cluster.await_leader()
         identity = cluster.submit("survivor")
@@ -472,6 +474,7 @@ def test_the_list_of_tasks_can_be_followed_also_with_another_leader(start_cluste
         assert next_change() == ["ID", "STATE"]
         assert next_change() == [first, "pending"]
         leader.kill()
+        cluster.await_leader(other_than=leader)  # a write that is forwarded to the dead one has an unknown outcome
         second = cluster.submit("two")
         assert next_change() == [second, "pending"]  # the first one has not changed
         cluster.add_drone()
@@ -490,12 +493,14 @@ def test_on_a_terminal_the_list_of_tasks_is_replaced(start_cluster, open_termina
     terminal = open_terminal(connected(cluster), columns=80, rows=24)
     terminal.type(f"{HIVE} tasks -w")
     terminal.press("Enter")
-    terminal.await_text("^4 more")
-    assert terminal.text().count("pending") == 21
+
+    def whole_list(state):
+        return await_(lambda: "\n4 more" in (text := terminal.text()) and text.count(state) == 21 and text, f"21 are {state}")
+
+    whole_list("pending")
     cluster.add_drone()
     terminal.await_text(f"^{tasks[-1]} +succeeded")
-    await_(lambda: terminal.text().count("succeeded") == 21, "all that are shown have ended")
-    assert terminal.text().count("STATE") == 1
+    assert whole_list("succeeded").count("STATE") == 1
     terminal.press("C-c")
     terminal.type("echo status $?")
     terminal.press("Enter")
