@@ -156,8 +156,7 @@ def test_a_filter_of_the_output_may_finish_after_the_program(cluster):
 
 def test_who_wants_the_output_of_a_program_that_fails_gets_the_reason(cluster, tmp_path):
     identity, _ = run(cluster, "--restart", "always", "--", "no-such-program")
-    await_(lambda: cluster.task(identity)["detail"], "the first attempt has failed")
-    result = verb(cluster, "logs", identity)
+    result = await_(lambda: (logs := verb(cluster, "logs", identity)).stderr and logs, "it is between two attempts")
     assert (result.returncode, result.stdout) == (0, b"")
     assert b"has no output (cannot run no-such-program: " in result.stderr
     script = f"test -e {tmp_path}/b && exit 0; test -e {tmp_path}/a && touch {tmp_path}/b; touch {tmp_path}/a; exit 3"

@@ -173,12 +173,17 @@ def test_who_waits_for_a_program_also_waits_for_the_cluster(cluster, tmp_path):
     commands = [["run", "--wait", "--name", "long", "--", "sh", "-c", script], ["logs", "-f", "long"]]
     waiting = []
     for command in commands:
-        waiting.append(subprocess.Popen([HIVE, *command], env=environment, stdout=subprocess.PIPE, stderr=subprocess.PIPE))
+        waiting.append(subprocess.Popen([HIVE, *command], env=environment, stdout=subprocess.PIPE, stderr=subprocess.PIPE,
+                                        bufsize=0))  # fmt: skip
         assert waiting[-1].stdout.readline() == b"begin\n"
     cluster.queens[0].kill()
-    for process in waiting:
-        await_(lambda: clock.skip(2) or select.select([process.stderr], [], [], 0)[0], "its timeout is over")
-    said = [process.stderr.readline() for process in waiting]
+
+    def complaint(process):
+        clock.skip(2)  # this can also end a request to the drone
+        line = select.select([process.stderr], [], [], 0)[0] and process.stderr.readline()
+        return b"cannot read the output" not in line and line
+
+    said = [await_(lambda process=process: complaint(process), "its timeout is over") for process in waiting]
     assert all(b"waiting until there is one" in line for line in said)
     assert b"was accepted" in said[0] and b"nothing was changed" not in said[0], "it must not be submitted again"
     cluster.queens[0].start()

@@ -60,8 +60,9 @@ class Echo:
 
     def holds_port(self, drone):
         with open("/proc/net/tcp", encoding="ascii") as table:
-            [inode] = {row[9] for row in map(str.split, table) if (row[1], row[3]) == (f"0100007F:{self.port:04X}", "0A")}
-        return f"socket:[{inode}]" in {os.readlink(entry) for entry in list(os.scandir(f"/proc/{drone.process.pid}/fd"))}
+            inodes = {row[9] for row in map(str.split, table) if (row[1], row[3]) == (f"0100007F:{self.port:04X}", "0A")}
+        held = {os.readlink(entry) for entry in list(os.scandir(f"/proc/{drone.process.pid}/fd"))}
+        return len(inodes) == 1 and f"socket:[{inodes.pop()}]" in held
 
 
 def test_a_large_stream_arrives_whole_after_the_client_has_closed_its_half(start_cluster):
@@ -112,7 +113,7 @@ def test_the_port_is_on_loopback_until_an_update_moves_it(start_cluster):
     assert is_refused("127.0.0.2", echo.port)
     assert verb(echo.cluster, "update", "echo", f"--publish=echo=127.0.0.2:{echo.port}").returncode == 0
     await_(lambda: is_refused("127.0.0.1", echo.port), "the old address is closed")
-    with socket.create_connection(("127.0.0.2", echo.port), timeout=PATIENCE_S) as client:
+    with await_(lambda: socket.create_connection(("127.0.0.2", echo.port), PATIENCE_S), "the new one is open") as client:
         assert int(client.recv(5)) in echo.ports()
 
 

@@ -10,11 +10,12 @@ from programs import IMPATIENT, instances_of, run, start_drone, verb
 
 PORT = 7000
 # Sends its port, and then reads without an answer.
-SERVER = """import os, socket
+SERVER = """import contextlib, os, socket
 server, clients = socket.create_server(("", int(os.environ["PORT_db"]))), []
 while True:
     clients.append(server.accept()[0])
-    clients[-1].sendall(os.environ["PORT_db"].encode())
+    with contextlib.suppress(ConnectionError):  # a drone resets its probes
+        clients[-1].sendall(os.environ["PORT_db"].encode())
 """
 
 

@@ -32,10 +32,10 @@ def test_a_service_without_room_for_its_instances_reports_that_and_writes_nothin
     await_(lambda: "no room" in (cluster.task(services[1])["waiting_for"] or ""), "it is full")
     refused = verb(cluster, "run", "--file", str(file))
     assert refused.returncode == 1 and b"256 MiB is the limit" in refused.stderr
-    before = cluster.leader().health()["log"]["last"]
-    waiting = verb(cluster, "scale", "--wait", f"--timeout={2 * SLOWNESS}s", services[1], "4096")
+    before = cluster.await_leader().health()["log"]["last"]
+    waiting = verb(cluster, "scale", "--wait", f"--timeout={5 * SLOWNESS}s", services[1], "4096")
     assert waiting.returncode == 9 and b"no room for its other instances" in waiting.stderr
-    assert cluster.leader().health()["log"]["last"] - before < 10
+    assert cluster.await_leader().health()["log"]["last"] - before < 10
 
 
 def test_a_service_keeps_its_number_of_instances(cluster):
@@ -50,8 +50,9 @@ def test_a_service_keeps_its_number_of_instances(cluster):
     has(4)
     running = instances_of(cluster, service)
     assert {task["drone"] for task in running} == {first.address, second.address}
-    port = running[0]["ports"]["http"]
-    assert verb(cluster, "logs", running[0]["id"]).stdout.decode().split() == [str(port), str(port)]
+    for task in running:
+        line = b"%d\n" % task["ports"]["http"]
+        await_(lambda task=task, line=line: verb(cluster, "logs", task["id"]).stdout == 2 * line, "it has printed its port")
     os.kill(alive(mark)[0], signal.SIGKILL)  # comes back after a second
     first.kill()
     cluster.await_drones(second)

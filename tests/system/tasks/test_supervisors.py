@@ -12,7 +12,7 @@ import pytest
 from cluster import HIVE, PATIENCE_S, await_
 from hosts import as_process_1
 from programs import (
-    IMPATIENT,
+    ATTENTIVE,
     alive,
     await_program,
     children,
@@ -149,8 +149,9 @@ def test_the_working_directory_is_removed_if_the_supervisor_was_killed(cluster, 
 @pytest.mark.parametrize("case", ["drone runs", "drone is killed", "pid is reused", "machine is restarted"])
 def test_the_session_of_a_program_ends_with_its_supervisor(cluster, case):
     """A worker of nginx overwrites its environment with its title. This one lacks only one variable."""
-    script = "env -u HIVE_SUPERVISOR sh -c 'sleep 600 &'; exec sleep 600"
+    script = "env -u HIVE_SUPERVISOR sh -c 'sleep 600 &'; echo ready; exec sleep 600"
     identity, mark = run(cluster, "--", "sh", "-c", script)
+    await_(lambda: verb(cluster, "logs", identity).stdout == b"ready\n", "the worker is born, and its parent has ended")
     await_program(cluster, identity, mark, 2)
     process, directory = supervisor(cluster, identity)
     group, session = pathlib.Path(directory, "cgroup"), pathlib.Path(directory, "session")
@@ -258,7 +259,7 @@ def test_a_cluster_is_not_well_while_a_container_cannot_be_killed(start_cluster,
 
 
 def start_with_engine(start_cluster, path, on_run, *options):
-    cluster = start_cluster(queens=1, queen_options=IMPATIENT)
+    cluster = start_cluster(queens=1, queen_options=ATTENTIVE)
     path.write_text(f"#!/bin/sh\ncase $1 in run) {on_run};; esac\n")
     path.chmod(0o755)
     start_drone(cluster, "--allow", "container", "--engine", str(path), *options)

@@ -10,12 +10,12 @@ from cluster import PATIENCE_S, await_, free_port
 from programs import alive, instances_of, run, start_drone, verb
 
 # Sends its pid to every client. SIGUSR1 makes its check hang, or answer again.
-SERVER = """import os, signal, socket
+SERVER = """import contextlib, os, signal, socket
 signal.signal(signal.SIGUSR1, lambda *_: os.remove("hung") if os.path.exists("hung") else open("hung", "w").close())
 server = socket.create_server(("127.0.0.1", int(os.environ["PORT"])))
 open("ready", "w").close()
 while True:
-    with server.accept()[0] as client:
+    with server.accept()[0] as client, contextlib.suppress(ConnectionError):  # a drone resets its probes
         client.sendall(b"%d" % os.getpid())
 """
 CHECK = "while test -e hung; do sleep 0.1; done; test -e ready"
