@@ -102,7 +102,7 @@ static void retry_removal(struct operation *operation, int64_t now_ms)
     operation->due_ms = now_ms + RETRY_MS;
 }
 
-/* Removing or wiping the queen keeps the majority, or is forced; if not, the request is answered or retried. */
+/* Removing or wiping the queen keeps the majority, or is forced; else the request is answered or retried. */
 static bool check_quorum(struct operation *operation, const char *name, int64_t now_ms)
 {
     bool is_removal = operation->request->verb == CONTROL_REMOVE;

@@ -147,6 +147,7 @@ static void advance(struct operation *operation, int64_t now_ms)
     if (operation->phase >= PHASE_WAITING || is_querying || is_early)
         return;
     operation->due_ms = INT64_MAX;
+    bool has_begun = operation->phase != PHASE_NEW || operation->name_count; /* a retry has its node */
     const char *obstacle = hive_system_lack(nodes->sys, needed_features(operation->request));
     if (obstacle) {
         answer_problem(operation, 409, "conflict", "this does not work with %s: %s", nodes->sys->title,
@@ -155,7 +156,7 @@ static void advance(struct operation *operation, int64_t now_ms)
         operation->phase = PHASE_DONE;
     } else if (is_abandoned(operation)) {
         answer_problem(operation, 409, "conflict", "the program that has sent this request has ended");
-    } else if (operation->phase == PHASE_NEW && now_ms > operation->call->expires_ms) {
+    } else if (!has_begun && now_ms > operation->call->expires_ms) {
         answer_problem(operation, 503, "expired", "the launcher was suspended or busy: try again");
     } else if (nodes->is_ending) {
         answer_stopping(operation);

@@ -227,13 +227,13 @@ class State:
         await_(lambda: shutil.rmtree(self.home, ignore_errors=True) or not os.path.exists(self.home), "the directory is gone")
 
 
-def control(state, method, path, body=None, cluster="hive-a"):
+def control(state, method, path, body=None, cluster="hive-a", headers=None):
     """Sends a request over the control socket. Returns (status, JSON)."""
     connection = http.client.HTTPConnection("launcher")
     connection.sock = socket.socket(socket.AF_UNIX)
     connection.sock.settimeout(PATIENCE_S)
     connection.sock.connect(state.path(cluster, "control.sock"))
-    connection.request(method, path, body=body if body is None or isinstance(body, str) else json.dumps(body))
+    connection.request(method, path, body=body if body is None or isinstance(body, str) else json.dumps(body), headers=headers or {})
     response = connection.getresponse()
     answer = json.loads(response.read())
     connection.close()

@@ -276,6 +276,9 @@ def test_a_queen_that_is_cut_off_does_not_count_for_the_majority_of_a_wipe(state
     others = address(state, "q1"), address(state, "q2")
     await_(lambda: leader_of(state, "q1") == leader_of(state, "q2") in others, "one of the others leads")
     assert "no majority" in state.order("wipe", "q2", status=6)
+    expiry = {"Hive-Expires": str(int(time.monotonic() * 1000) + 2500)}  # like hivetop's, it passes while the launcher waits
+    status, problem = control(state, "POST", "/nodes/q2/wipe", headers=expiry)
+    assert status == 409 and "no majority" in problem["detail"]
 
 
 def test_messages_to_a_queen_that_is_added_in_slow_motion_are_slow_too(state):
