@@ -22,7 +22,7 @@ import subprocess
 import time
 import urllib.parse
 
-from processes import free_ports
+from processes import free_ports, has_signal
 from wrong_clock import wrong_clock
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
@@ -188,9 +188,7 @@ class Node:
 
     def handles_sigterm(self):
         """False in the first moments of a node, when the signal still ends it at once."""
-        with open(f"/proc/{self.process.pid}/status", encoding="utf-8") as status:
-            caught = next(line.split()[1] for line in status if line.startswith("SigCgt:"))
-        return bool(int(caught, 16) >> (signal.SIGTERM - 1) & 1)
+        return has_signal(self.process.pid, "SigCgt", signal.SIGTERM)
 
     def resume(self):
         self._signal(signal.SIGCONT)

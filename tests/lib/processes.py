@@ -29,6 +29,13 @@ def is_stopped(pid):
     return state_of(pid) == "T"
 
 
+def has_signal(pid, mask, number):
+    """`mask`: a line of /proc/PID/status, such as SigBlk (blocked), SigCgt (handled) or ShdPnd (pending)."""
+    with open(f"/proc/{pid}/status", encoding="utf-8") as status:
+        bits = next(line.split()[1] for line in status if line.startswith(f"{mask}:"))
+    return bool(int(bits, 16) >> (number - 1) & 1)
+
+
 def processes_with(name, value):
     """The pids of all other processes that were started with this environment variable. Unlike the parent, group and
     session, the environment stays the same when a process becomes a daemon."""

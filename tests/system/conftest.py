@@ -167,8 +167,9 @@ def cluster(start_cluster, request):
 
 @pytest.fixture(scope="module")
 def shared(tmp_path_factory, protocol):
-    """Three queens and two drones for all tests of a file and protocol. They must leave all nodes running."""
-    options = {"queens": 3, "drones": 2, "queen_options": Cluster.calm_timers()}
+    """Three queens and two drones for all tests of a file and protocol. They must leave all nodes running, and so can
+    rely on their leader."""
+    options = {"queens": 3, "drones": 2, "queen_options": [*Cluster.calm_timers(), "--election-timeout", "3s-4s"]}
     cluster = _opened(tmp_path_factory.mktemp("shared"), options)
     yield cluster.await_ready()
     _close(cluster)

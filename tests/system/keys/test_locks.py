@@ -19,7 +19,7 @@ import time
 import pytest
 from cluster import HIVE, PATIENCE_S, SLOWNESS, await_, call, hive
 from launched import LAUNCHER
-from processes import free_ports, is_alive
+from processes import free_ports, has_signal, is_alive
 from virtual_clock import VirtualClock
 
 # For tests that wait for the end of a lease. A holder loses its lock if it is held up for a third of this time.
@@ -45,6 +45,11 @@ def children_of(pid):
     """The names of its child processes."""
     listed = subprocess.run(["ps", "--ppid", str(pid), "-o", "comm="], capture_output=True, text=True, check=False)
     return listed.stdout.split()
+
+
+def await_job_control(pid):
+    """`hive lock` takes that over a moment after it has started the command."""
+    await_(lambda: has_signal(pid, "SigBlk", signal.SIGTSTP), "it watches the command")
 
 
 def ask(address, path):
@@ -228,6 +233,7 @@ def test_a_process_that_keeps_starting_its_successor_is_stopped_with_the_holder(
                 return [state_of(pid) for pid in children.read().split()]
 
         holder.stdout.readline()
+        await_job_control(holder.pid)
         try:
             holder.send_signal(signal.SIGTSTP)
             await_(lambda: state_of(holder.pid) == "T", "it is stopped")
@@ -439,6 +445,13 @@ def state_of(pid):
         return file.read().rpartition(")")[2].split()[0]
 
 
+def holder_of(pid):
+    """The `hive` among its ancestors."""
+    while not os.path.samefile(f"/proc/{pid}/exe", HIVE):
+        pid = int(subprocess.check_output(["ps", "-o", "ppid=", str(pid)]))
+    return pid
+
+
 def start_on_terminal(terminal, line):
     """Returns the pid of the shell that `line` starts as its last program."""
     terminal.type(line + " sh -c 'echo pid-$$; exec sleep 600'")
@@ -452,6 +465,7 @@ def test_all_processes_stop_if_a_background_job_uses_the_terminal(cluster, numbe
     command = [HIVE, "lock", "--ttl", "1m", "a", "--", "sh", "-c", "setsid sh -c 'echo $$; exec sleep 60' & wait"]
     with subprocess.Popen(command, env=cluster.environment, stdout=subprocess.PIPE, process_group=0) as lock:
         other = int(lock.stdout.readline())
+        await_job_control(lock.pid)
         try:
             await_(lambda: lock.send_signal(number) or state_of(lock.pid) == "T", "it is stopped")
             assert state_of(other) == "T"
@@ -558,15 +572,12 @@ def test_fg_is_not_missed_while_the_command_is_being_suspended(cluster):
     with subprocess.Popen(command, env=cluster.environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE, process_group=0) as lock:
 
         def is_suspending():
-            with open(f"/proc/{lock.pid}/status", encoding="utf-8") as file:
-                status = dict(line.split(":", 1) for line in file)
-            is_pending = int(status["ShdPnd"], 16) >> (signal.SIGTSTP - 1) & 1
-            return not is_pending and state_of(lock.pid) != "R"
+            return not has_signal(lock.pid, "ShdPnd", signal.SIGTSTP) and state_of(lock.pid) != "R"
 
         lock.stdin.write(b"runs\n")
         lock.stdin.flush()
         lock.stdout.readline()
-        await_(lambda: state_of(lock.pid) == "S", "it watches the command")
+        await_job_control(lock.pid)
         lock.send_signal(signal.SIGTSTP)
         while not is_suspending():  # without a pause, since that takes only 50 ms
             pass
@@ -583,6 +594,7 @@ def test_no_process_stays_stopped_if_the_command_has_ended_during_ctrl_z(cluster
     command = [HIVE, "lock", "--ttl", "1m", "a", "--", "sh", "-c", script]
     with subprocess.Popen(command, env=cluster.environment, stdout=subprocess.PIPE, process_group=0) as lock:
         shell, other = map(int, lock.stdout.readline().split())
+        await_job_control(lock.pid)
         await_(lambda: lock.send_signal(signal.SIGTSTP) or state_of(lock.pid) == "T", "it is stopped")
         os.kill(shell, signal.SIGKILL)
         await_(lambda: not is_alive(shell), "the command has ended")
@@ -596,6 +608,7 @@ def test_keys_reach_a_command_with_a_process_group_of_its_own(cluster, open_term
     """The terminal does not send them there. After Ctrl-Z, the command would run on without the lock."""
     terminal = open_terminal(cluster.environment)
     program = start_on_terminal(terminal, f"{HIVE} lock --ttl 1m a -- {wrapper} timeout 600")
+    await_job_control(holder_of(program))
     terminal.press("C-z")
     await_(lambda: state_of(program) == "T", "it is stopped")
     terminal.press("fg", "Enter")
