@@ -226,7 +226,8 @@ static enum hive_exit follow_tasks(struct tasks *tasks)
     struct pollfd reader = {.fd = STDOUT_FILENO};
     cJSON *before = NULL, *json;
     int drawn = 0, pause_ms = 0;
-    setvbuf(stdout, NULL, _IOFBF, BUFSIZ); /* so that a terminal shows no half of a list */
+    static char screen[64 * 1024]; /* so that a terminal shows no half of a list; glibc's own has 1 KiB */
+    setvbuf(stdout, screen, _IOFBF, sizeof screen);
     tasks->cli.is_patient = true;
     do {
         json = get_tasks(tasks, &exit_status);
