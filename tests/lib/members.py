@@ -5,7 +5,7 @@ import os
 import shutil
 import threading
 
-from cluster import Node, Unknown, await_, free_port, hive
+from cluster import Node, Unknown, await_, free_port, has_settled, hive
 
 
 def new_queen(cluster, *options, name=None):
@@ -57,6 +57,11 @@ def await_kind(cluster, node, wanted):
 def await_vote(queen):
     """Asks the queen itself, so most queens that the test has started may be gone."""
     await_(lambda: queen.is_up() and committed_kind(queen, queen) == "voter", f"{queen} has a vote")
+
+
+def await_stored(cluster):
+    """Waits until all followers have the whole log on disk. A queen applies a committed entry before it has stored it."""
+    await_(lambda: has_settled(cluster.await_leader()), "all followers have stored the log")
 
 
 def wipe(node):

@@ -9,8 +9,8 @@ import shutil
 import subprocess
 
 import pytest
-from cluster import HIVE, PATIENCE_S, Node, await_, call, connect, free_port, hive
-from members import await_vote
+from cluster import HIVE, PATIENCE_S, SLOWNESS, Cluster, Node, await_, call, connect, free_port, hive
+from members import await_stored, await_vote
 
 KEYS = 120
 
@@ -31,7 +31,7 @@ def survivor(start_cluster):
     for number in range(KEYS):
         cluster.put(f"k{number}", b"%d" % number)
     last = cluster.followers()[0]
-    cluster.await_caught_up(last)
+    await_stored(cluster)
     for queen in cluster.queens:
         queen.kill()
         if queen is not last:
@@ -116,11 +116,12 @@ def test_an_old_leader_with_a_longer_log_does_not_decide_who_the_voters_are(star
 
 
 def test_a_stale_backup_reports_what_it_lacks(start_cluster, tmp_path):
-    cluster = start_cluster(queens=3, queen_options=["--snapshot-entries", "50"])
+    cluster = start_cluster(queens=3)
     leader = cluster.await_leader()
     for number in range(KEYS):
         cluster.put(f"k{number}", b"%d" % number)
-    await_(lambda: leader.health()["log"]["snapshot"] > 0, "there is a snapshot")
+        if number == KEYS // 2:  # a snapshot that the queen takes by itself could have all entries
+            assert leader.call("GET", "/snapshot").status == 200
     for queen in cluster.queens:
         if queen is not leader:
             queen.kill()
@@ -312,14 +313,14 @@ def test_an_old_member_that_returns_stays_outside_the_new_group(start_cluster):
     cluster = start_cluster(queens=3)
     for number in range(KEYS):
         cluster.put(f"k{number}", b"%d" % number)
-    last, other, third = cluster.queens
-    cluster.await_caught_up(last)
+    (last, other), third = cluster.followers(), cluster.await_leader()
+    await_stored(cluster)
     for queen in cluster.queens:
         queen.kill()
     force(last)
     other.start()
     third.start()  # these two are a majority of the old group, and elect a leader
-    await_(lambda: "LEADER" in (other.health()["raft_state"], third.health()["raft_state"]), "the old ones elect a leader")
+    await_(lambda: third.health()["leader"] in (other.address, third.address), "the old ones elect a leader")
     assert call(third.address, "PUT", "/kv/old", b"1").status in (201, 307)
     assert last.health()["raft_state"] == "LEADER" and has_all(last)
     assert last.call("GET", "/kv/old").status == 404
@@ -401,7 +402,10 @@ def test_a_learner_does_not_count_itself_for_the_majority(start_cluster, voters)
 
 def test_an_older_copy_of_a_directory_is_noticed_by_the_group(start_cluster):
     """The copy is valid by itself. Only the leader can detect that this queen has acknowledged more entries since."""
-    cluster = start_cluster(queens=3)
+    # The leader must stay in office while the copy starts. Queens that restart get shorter timers.
+    cluster = start_cluster(queens=3, queen_options=["--election-timeout", f"{6 * SLOWNESS}-{8 * SLOWNESS}s"])
+    for queen in cluster.queens:
+        queen.arguments += Cluster.calm_timers()
     leader = cluster.await_leader()
     old, behind = cluster.followers()
     cluster.put("a", b"1")
@@ -422,7 +426,7 @@ def test_an_older_copy_of_a_directory_is_noticed_by_the_group(start_cluster):
     await_(old.is_up, f"{old} is back")
     os.mkdir(record)  # so that it cannot be written at first
     leader.resume()
-    await_(lambda: "lacks entries" in old.health()["reason"], f"{old} reports the loss")
+    await_(lambda: "lacks entries" in (old.health()["reason"] or ""), f"{old} reports the loss")
     await_(lambda: "do not restart" in old.log_text(), "it cannot record that")
     os.rmdir(record)
     await_(lambda: os.path.exists(record), "it has tried again")
