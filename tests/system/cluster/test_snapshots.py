@@ -47,6 +47,7 @@ def test_a_queen_far_behind_is_sent_a_snapshot(start_cluster):
     cluster.await_caught_up(late)
     assert "snapshot installed" in late.log_text()
     assert log_of(late)["snapshot"] > 100
+    cluster.await_caught_up(other)
     assert contents(late, cluster) == contents(other, cluster)
     assert cluster.await_leader() is late_of
     # It is a normal member: it votes, and can lead.
@@ -175,13 +176,16 @@ def incoming_bytes(node):
 
 
 def test_a_broken_snapshot_transfer_is_continued_and_delays_no_writes(start_cluster):
-    cluster = start_cluster(queens=3, queen_options=TINY)
+    cluster = start_cluster(queens=3, queen_options=[*TINY, "--enable-faults"])
     leader = cluster.await_leader()
     term = leader.health()["term"]
     late = cluster.followers()[0]
     late.kill()
     fill(cluster, 120, value_bytes=300_000)
+    assert leader.call("GET", "/snapshot").status == 200  # so that no newer snapshot replaces the one that is sent
     await_(lambda: log_of(leader)["first"] > 20, "a snapshot stands for what the late one lacks")
+    slow_link = {"to": late.address, "delay_ms": 150}  # at full speed, the transfer can end between two looks
+    assert leader.call("PUT", "/faults", {"rules": [slow_link]}).status == 200
     late.start()
     await_(lambda: incoming_bytes(late) > 5_000_000 or "snapshot installed" in late.log_text(), "the stream is on its way")
     assert cluster.put("meanwhile", b"1", via=leader).status == 201
@@ -191,11 +195,13 @@ def test_a_broken_snapshot_transfer_is_continued_and_delays_no_writes(start_clus
     late.start()
     seen = []
 
-    def is_installed():
+    def has_grown():
         seen.append(incoming_bytes(late))
-        return "snapshot installed" in late.log_text()
+        return seen[-1] > before
 
-    await_(is_installed, "the snapshot is installed")
+    await_(has_grown, "the transfer goes on")
+    assert leader.call("PUT", "/faults", {"rules": []}).status == 200
+    await_(lambda: "snapshot installed" in late.log_text(), "the snapshot is installed")
     assert min(size for size in seen if size) >= before - 2 * 1024 * 1024, "it began anew"
     cluster.await_caught_up(late)
     assert late.call("GET", "/kv/meanwhile?consistency=stale").body == b"1"
@@ -271,7 +277,8 @@ def test_the_last_queen_of_a_group_stops_at_once(start_cluster):
 
 
 def test_a_queen_without_a_majority_reports_why_it_is_not_ready(start_cluster):
-    cluster = start_cluster(queens=3)
+    """This reason lasts for one election timeout."""
+    cluster = start_cluster(queens=3, queen_options=["--election-timeout", f"{3 * SLOWNESS}-{4 * SLOWNESS}s"])
     leader = cluster.await_leader()
     for queen in cluster.queens:
         if queen is not leader:
