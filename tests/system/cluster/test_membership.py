@@ -106,11 +106,12 @@ def test_a_standby_is_added_by_hand(start_cluster):
 
 
 def test_adding_does_not_trust_the_list_of_a_queen_that_is_no_member(start_cluster):
-    cluster = start_cluster(queens=1)
+    cluster = start_cluster(queens=1, **CALM)
     leader = cluster.await_leader()
     removed, blank, new = (new_queen(cluster, "--standby") for _ in range(3))
     for queen in removed, blank, new:
         queen.start()
+        await_(queen.is_up, "it is up")
     verb_ok(cluster, "add", removed.address, "--wait", via=leader)
     verb_ok(cluster, "remove", removed.address, via=leader)
     await_(lambda: removed.health()["standing"] == "removed" and not removed.health()["leader"], "it knows of its removal")
@@ -216,7 +217,7 @@ def test_a_queen_that_failed_in_the_first_election_follows_a_leader_that_joined_
 
 
 def test_a_removed_queen_is_added_again_although_it_knows_none_of_the_members(start_cluster):
-    cluster = start_cluster(queens=1)
+    cluster = start_cluster(queens=1, **CALM)
     first = last = cluster.await_leader()
     for _ in range(2):
         successor = new_queen(cluster, "--join", last.address)
@@ -232,8 +233,9 @@ def test_the_wait_for_a_new_queen_ends_with_the_timeout(start_cluster):
     leader = cluster.await_leader()
     second = new_queen(cluster, "--standby")
     second.start()
+    await_(second.is_up, "it is up")
     assert leader.call("PUT", "/faults", {"rules": [{"to": second.address, "cut": True}]}).status == 200
-    result = verb(cluster, "add", second.address, "--wait", "--timeout", f"{SLOWNESS}s", via=cluster.queens[0])
+    result = verb(cluster, "add", second.address, "--wait", "--timeout", f"{3 * SLOWNESS}s", via=cluster.queens[0])
     assert result.returncode == 9 and b"has not caught up after" in result.stderr, result
 
 
@@ -291,6 +293,7 @@ def test_a_change_that_needs_a_queen_that_has_just_died_is_refused(start_cluster
     else:
         dead = member = new_queen(cluster, "--standby")
         dead.start()
+        await_(dead.is_up, "it is up")
         verb_ok(cluster, "add", dead.address, "--learner", "--wait", via=leader)
     cluster.await_caught_up(dead)
     dead.pause()  # as if its machine had died: the connections stay open
@@ -368,6 +371,7 @@ def test_a_learner_removed_while_it_was_down_is_notified_and_can_be_added_again(
     leader = cluster.await_leader()
     learner = new_queen(cluster, "--standby")
     learner.start()
+    await_(learner.is_up, "it is up")
     verb_ok(cluster, "add", learner.address, "--learner", "--wait", via=leader)
     for i in range(30):
         cluster.put(f"w{i}", b"x")
@@ -406,8 +410,12 @@ def start_joiner_with_a_full_disk(start_cluster):
         joiner.start()
     finally:
         resource.setrlimit(resource.RLIMIT_FSIZE, (soft, hard))
-    await_(lambda: "cannot install the leader's snapshot" in (joiner.health()["reason"] or ""), "it says what hinders its")
-    assert "the log is on its way" in joiner.health()["reason"]
+
+    def says_what_hinders_it():
+        reason = joiner.health()["reason"] or ""
+        return "cannot install the leader's snapshot" in reason and "the log is on its way" in reason
+
+    await_(says_what_hinders_it, "it says what hinders it")
     return cluster, leader, joiner
 
 

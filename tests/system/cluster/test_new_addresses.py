@@ -5,7 +5,7 @@ import os
 import shutil
 
 import pytest
-from cluster import PATIENCE_S, await_
+from cluster import PATIENCE_S, Cluster, await_
 from hosts import needs_hosts, open_network
 from machines import Machine, commands
 from members import Writer, await_kind, identity, keys_at, members, move, new_queen, verb_ok, wipe
@@ -75,7 +75,7 @@ def test_a_queen_without_a_vote_returns_at_a_new_address(start_cluster):
     learner = new_queen(cluster, "--standby")
     learner.start()
     await_(learner.is_up, "it is up")
-    verb_ok(cluster, "add", "--learner", learner.address)
+    verb_ok(cluster, "add", "--learner", "--wait", learner.address)
     cluster.await_caught_up(learner)
     learner.kill()
     move(learner)
@@ -263,9 +263,9 @@ def test_a_node_names_the_directories_that_could_be_its_own(machines):
 @pytest.mark.xdist_group("releases")
 def test_the_directories_of_an_earlier_release_are_found(machines):
     first, second, _ = machines
-    old, _ = first.start("--queen", "--listen", f"{first.host.ip}:8080", program=V1_2.program())
+    old, _ = first.start("--queen", "--listen", f"{first.host.ip}:8080", *Cluster.calm_timers(), program=V1_2.program())
     as_queen, as_drone = commands(first)
-    typed = as_queen, [*as_drone, "--allow=exec"]
+    typed = [*as_queen, *Cluster.calm_timers()], [*as_drone, "--allow=exec"]
     for words in typed:
         second.start(*words, program=V1_2.program())
     first.do("wait", "--queens=2", "--drones=1")
@@ -273,7 +273,7 @@ def test_the_directories_of_an_earlier_release_are_found(machines):
     second.power_off()
     old.terminate()
     old.wait()
-    first_queen(first)
+    first_queen(first, *Cluster.calm_timers())
     second.power_on(22)
     for words in typed:
         second.start(*words)
@@ -299,8 +299,8 @@ def test_a_directory_of_another_cluster_is_left_alone(machines):
 @needs_hosts
 def test_a_client_remembers_the_queens_behind_hive_connect(machines):
     first, second, third = machines
-    queen, _ = first_queen(first)
-    as_queen = commands(first)[0]
+    queen, _ = first_queen(first, *Cluster.calm_timers())
+    as_queen = [*commands(first)[0], *Cluster.calm_timers()]
     second.start(*as_queen)
     second.start(*as_queen, "--port", "8081")
     first.do("wait", "--queens", "3")

@@ -44,7 +44,7 @@ def test_ids_belong_to_disks(start_cluster):
 
 
 def test_queens_wait_for_a_missing_first_member_and_name_it(tmp_path):
-    with Cluster(tmp_path, queens=0) as cluster:
+    with Cluster(tmp_path, queens=0, queen_options=Cluster.calm_timers()) as cluster:
         addresses = [f"127.0.0.1:{free_port()}" for _ in range(3)]
         cluster.queens = [cluster._queen(i, addresses) for i in range(3)]
         first, second, late = cluster.queens
@@ -65,7 +65,7 @@ def test_queens_wait_for_a_missing_first_member_and_name_it(tmp_path):
         late.start()
         cluster.await_leader()
         assert cluster.put("a", b"1").status == 201
-        assert all(queen.health()["reason"] is None for queen in cluster.queens)
+        await_(lambda: all(queen.health()["reason"] is None for queen in cluster.queens), "also the last one follows")
         waiting = [line for line in first.log_text().splitlines() if "waiting for" in line]
         assert len(waiting) == 1, waiting
 
@@ -245,7 +245,7 @@ def test_a_name_can_have_addresses_at_which_no_queen_listens(tmp_path):
     found = subprocess.run([*private, "getent", "ahosts", "twofold"], capture_output=True, text=True, check=False).stdout
     if not found.startswith("::1") or "127.0.0.1" not in found:
         pytest.skip("the names of machines cannot be changed here")
-    with Cluster(tmp_path, queens=0) as cluster:
+    with Cluster(tmp_path, queens=0, queen_options=Cluster.calm_timers()) as cluster:
         addresses = [f"127.0.0.1:{free_port()}" for _ in range(3)]
         names = [address.replace("127.0.0.1", "twofold") for address in addresses]
         for number, address in enumerate(addresses):

@@ -11,7 +11,7 @@ import threading
 import time
 
 import pytest
-from cluster import HIVE, PATIENCE_S, SLOWNESS, TOKEN, Cluster, await_, call, free_port, hive
+from cluster import HIVE, PATIENCE_S, SLOWNESS, TOKEN, await_, call, free_port, hive
 from launched import LAUNCHER
 
 # ---- the command line ----
@@ -380,30 +380,29 @@ class Poller(threading.Thread):
                 connection.close()
 
 
-def test_constant_health_checks_change_nothing(tmp_path):
-    timers = ["--election-timeout", f"{200 * SLOWNESS}-{400 * SLOWNESS}ms", "--heartbeat", f"{40 * SLOWNESS}ms"]
-    with Cluster(tmp_path, queens=3, queen_options=timers) as cluster:
-        leader = cluster.await_leader()
-        term = leader.health()["term"]
-        pollers = [Poller(queen) for queen in cluster.queens]
-        for poller in pollers:
-            poller.start()
-        await_(lambda: all(p.polls > 1500 for p in pollers), "every queen was asked 1500 times", seconds=60 * SLOWNESS)
-        health = leader.health()
-        assert (health["term"], health["raft_state"]) == (term, "LEADER")
+def test_constant_health_checks_change_nothing(start_cluster):
+    cluster = start_cluster(queens=3)
+    leader = cluster.await_leader()
+    term = leader.health()["term"]
+    pollers = [Poller(queen) for queen in cluster.queens]
+    for poller in pollers:
+        poller.start()
+    await_(lambda: all(p.polls > 1500 for p in pollers), "every queen was asked 1500 times", seconds=60 * SLOWNESS)
+    health = leader.health()
+    assert (health["term"], health["raft_state"]) == (term, "LEADER")
 
-        # The program of the tutorial restarts its election timer at each health check, so it would not notice
-        # a dead leader.
-        leader.kill()
-        before = [p.polls for p in pollers]
-        new = cluster.await_leader(other_than=leader)
-        assert new.health()["term"] > term
-        await_(lambda: sum(p.polls for p in pollers) > sum(before), "the health checks have gone on")
-        for poller in pollers:
-            poller.ended.set()
-            poller.join()
-        leader.start()
-        cluster.await_caught_up(leader)
+    # The program of the tutorial restarts its election timer at each health check, so it would not notice
+    # a dead leader.
+    leader.kill()
+    before = [p.polls for p in pollers]
+    new = cluster.await_leader(other_than=leader)
+    assert new.health()["term"] > term
+    await_(lambda: sum(p.polls for p in pollers) > sum(before), "the health checks have gone on")
+    for poller in pollers:
+        poller.ended.set()
+        poller.join()
+    leader.start()
+    cluster.await_caught_up(leader)
 
 
 def test_health_has_all_documented_fields(start_cluster):
