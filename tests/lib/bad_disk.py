@@ -81,8 +81,9 @@ def bad_disk(directory, sync_ms=0, free_mb=None, is_remote=False, rmdir_ms=0):
     library = build_library(directory, "bad_disk", SOURCE)
     file = os.path.join(str(directory), "free_mb")
     if free_mb is not None:
-        with open(file, "w", encoding="ascii") as free:
+        with open(file + ".new", "w", encoding="ascii") as free:
             free.write(str(free_mb))
+        os.replace(file + ".new", file)  # an empty file would mean the space of the real disk
     remote = {"IS_REMOTE": "1"} if is_remote else {}
     # AddressSanitizer wants to be the first library, but works without that.
     sanitizer = {"ASAN_OPTIONS": "verify_asan_link_order=0"}

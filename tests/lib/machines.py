@@ -9,6 +9,7 @@ import signal
 import subprocess
 
 from cluster import HIVE, PATIENCE_S, await_
+from processes import is_alive
 
 
 class Machine:
@@ -52,14 +53,16 @@ class Machine:
 
     def power_off(self):
         """An imitation: no packet leaves the host any more, and its processes are killed. Unsynced files are kept."""
+        killed = set()
 
         def kill_all():
             pids = self._processes()
+            killed.update(pids)
             for number in signal.SIGSTOP, signal.SIGKILL:  # so that none sees the end of another
                 for pid in pids:
                     with contextlib.suppress(ProcessLookupError):
                         os.kill(pid, number)
-            return not pids
+            return not pids and not any(map(is_alive, killed))  # one that has left the host can still hold ports and locks
 
         self.host.run("ip link set eth0 down")
         await_(kill_all, f"nothing runs on {self.host.name}")

@@ -110,7 +110,9 @@ def test_a_drone_that_is_stopped_is_named_but_not_lost(start_cluster):
     assert re.search(rf"{stopped.address} +stopped .* m3 ", verb(cluster, "status").stdout.decode())
     stopped.start()
     await_frame(queen, "WELL all queens and drones are up")
+    await_(lambda: stopped.health()["queen"], "it knows that it is registered")
     assert stopped.terminate() == 0
+    await_(lambda: len(queen.health()["drones"]) == 1, "it has left again")
     assert [drone["name"] for drone in json.loads(verb(cluster, "status", "--json").stdout)["stopped_drones"]] == ["m3"]
     verb(cluster, "drones", "--forget", "m3").check_returncode()
     assert not queen.health()["stopped_drones"]
@@ -124,7 +126,9 @@ def test_a_new_leader_names_a_stopped_drone(start_cluster):
     await_(lambda: "registered queen=" in stopped.log_text(), "it knows that it is registered")
     assert stopped.terminate() == 0
     old = cluster.await_leader()
+    await_(lambda: stopped.address not in old.health()["drones"], "it has left")  # a drone waits only briefly for that
     old.terminate()
+    cluster.get("anything")  # a new leader applies the last entries of the old one only with its own first
     assert cluster.await_leader(other_than=old).health()["last_stopped_drone"] == "m3"
 
 
