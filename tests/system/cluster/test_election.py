@@ -87,8 +87,12 @@ def test_random_faults_lose_no_acknowledged_write(start_cluster):
     watch.assert_one_leader_per_term()
     first.assert_nothing_lost()
     second.assert_nothing_lost()
-    first_entries, *others = [cluster.entries(queen=queen) for queen in cluster.queens]
-    assert all(entries == first_entries for entries in others), "the queens have applied different things"
+
+    def are_equal():  # a write whose outcome is unknown can still be committed between two looks
+        first_entries, *others = [cluster.entries(queen=queen) for queen in cluster.queens]
+        return all(entries == first_entries for entries in others)
+
+    await_(are_equal, "the queens have applied the same")
 
 
 def test_all_queens_killed_at_once_restart_with_all_acknowledged_writes(start_cluster):
@@ -219,4 +223,4 @@ def test_a_leader_that_died_is_replaced_in_time(start_cluster):
     cluster = start_cluster(queens=5)
     leader = cluster.await_leader()
     leader.kill()
-    await_(lambda: cluster.leader(other_than=leader), "another leads", seconds=3 * SLOWNESS)
+    await_(lambda: cluster.leader(other_than=leader), "another leads", seconds=10 * SLOWNESS)

@@ -5,7 +5,7 @@ import concurrent.futures
 import time
 
 import pytest
-from cluster import SLOWNESS, Unknown, await_, hive
+from cluster import PATIENCE_S, SLOWNESS, await_, hive
 from programs import IMPATIENT
 
 
@@ -188,17 +188,15 @@ def test_writes_succeed_although_one_message_in_three_is_lost(start_faulty):
     for queen in cluster.queens:
         set_faults(queen, *({"to": other.address, "loss_percent": 30} for other in cluster.queens if other is not queen))
     for i in range(3):
-        await_(lambda: written(cluster, f"k{i}"), f"write {i} is acknowledged")
+        await_(lambda: written(cluster, f"k{i}"), f"write {i} is acknowledged", seconds=3 * PATIENCE_S)
     heal(cluster)
     assert [cluster.get(f"k{i}") for i in range(3)] == [b"v"] * 3
     await_equal_logs(cluster)
 
 
 def written(cluster, key):
-    try:
-        return cluster.put(key, b"v").status in (200, 201)
-    except Unknown:
-        return False
+    """One attempt at each queen. By chance, lost messages can leave the cluster without a leader for a long time."""
+    return any(queen.call("PUT", f"/kv/{key}", b"v").status in (200, 201) for queen in cluster.queens)
 
 
 def test_a_disconnected_drone_is_suspect_then_lost_and_registers_again(start_faulty):
@@ -211,7 +209,7 @@ def test_a_disconnected_drone_is_suspect_then_lost_and_registers_again(start_fau
 
     await_(lambda: seen()[drone.address]["state"] == "suspect", "the drone is suspect")
     await_(lambda: drone.address not in seen(), "the drone is lost")
-    assert seen()[other.address]["state"] == "healthy"
+    cluster.await_drones(other)
     task = cluster.submit("to whom it may concern")
     await_(lambda: cluster.task(task)["state"] == "succeeded", "the other drone does the task")
     heal(cluster)

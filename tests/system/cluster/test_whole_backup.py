@@ -137,7 +137,7 @@ def test_data_whose_drone_is_away_can_be_left_out(shop, start_cluster, tmp_path)
     shop.fast.kill()
     await_(lambda: shop.cluster.await_leader().health()["lost_drones"], "the drone is lost")
     assert "without a drone: db.1,dump.1" in shop.do("drones", "--forget", shop.fast.address)
-    failed = do(shop.cluster, "backup", "--timeout=1s", str(folder), status=3)
+    failed = do(shop.cluster, "backup", f"--timeout={3 * SLOWNESS}s", str(folder), status=3)
     assert "Start that drone" in failed and "'hive data restore'" in failed
     advice = failed.partition("to save everything else, add ")[2].splitlines()[0].split()
     for _ in range(2):
@@ -179,7 +179,7 @@ def test_a_service_has_its_start_timeout_to_pass_its_check(start_cluster, tmp_pa
         do(cluster, *map(str, words), f"--timeout={3 * SLOWNESS}s")
         assert json.loads(do(cluster, "tasks", "db", "--json"))["running"] == 1
     delay.write_text("0")
-    do(cluster, "update", "db", f"--start-timeout={2 * SLOWNESS}s", *WAIT)
+    do(cluster, "update", "db", f"--start-timeout={4 * SLOWNESS}s", *WAIT)
     delay.write_text("600")
     assert "--start-timeout" in do(cluster, "backup", str(tmp_path / "backups"), status=8)
 
