@@ -293,7 +293,7 @@ static enum queen_outcome reason_to_refuse(const struct replica *replica,
         return QUEEN_BUSY;
     struct fsm_bytes command = {proposal->command, proposal->bytes};
     if (is_leader && replica->is_disk_full && fsm_needs_space(replica->fsm, command))
-        return QUEEN_DISK_FULL;
+        return replica_is_behind(replica) ? QUEEN_NOT_READY : QUEEN_DISK_FULL;
     /* The free space is measured after a write, so one write must not take all of it. */
     bool is_burst = replica->free_bytes >= 0 && bytes > (uint64_t)replica->free_bytes / 4;
     if (is_leader && is_burst && fsm_needs_space(replica->fsm, command))

@@ -163,6 +163,26 @@ TEST(waiting_proposals_are_checked_if_this_queen_leads_again)
     test_destroy(&test);
 }
 
+/* Entries that it has yet to apply can have the keys to delete, or the first answer to a repeated write. */
+TEST(a_new_leader_with_a_full_disk_refuses_for_good_only_once_it_has_applied_its_log)
+{
+    struct test_replica test = {0};
+    test_start_leader(&test, 3);
+    replica_set_disk(test.replica, test.now_ms, 0, true);
+    test.are_peers_silent = true;
+    replica_transfer(test.replica, test.now_ms, 3, test_done, test_client(&test, 1));
+    receive_candidacy(&test, 3);
+    test_put(&test, 2, 1, 10);
+    test.are_peers_silent = false;
+    while (raft_role(replica_raft(test.replica)) != RAFT_LEADER)
+        test_advance(&test, 1);
+    test_settle(&test);
+    assert_int_equal(test_answer(&test, 2)->outcome, QUEEN_NOT_READY);
+    test_put(&test, 3, 1, 10);
+    assert_int_equal(test_answer(&test, 3)->outcome, QUEEN_DISK_FULL);
+    test_destroy(&test);
+}
+
 TEST(a_second_transfer_is_refused)
 {
     struct test_replica test = {0};
