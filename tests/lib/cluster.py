@@ -16,6 +16,7 @@ import itertools
 import json
 import os
 import random
+import re
 import signal
 import ssl
 import subprocess
@@ -247,6 +248,14 @@ def has_heard(leader, drones):
     return {drone.address for drone in drones} <= {a for a, d in known.items() if d["state"] == "healthy" and d["last_seen_ms"] > 0}
 
 
+def has_applied_its_log(health):
+    """True if this leader has applied an entry of its term. Releases before 1.4.0 do not show that."""
+    if not health["log"].get("terms"):
+        return True
+    term, first = map(int, re.match(r"(\d+):(\d+)", health["log"]["terms"]).groups())
+    return term == health["term"] and health["log"]["applied"] >= first
+
+
 def has_settled(leader):
     """True if all queens have its whole log, and that is committed. Only then has a new cluster recorded its state format, which
     takes an entry and counts as a change of the members."""
@@ -364,7 +373,7 @@ class Cluster:
     # ---- who leads ----
 
     def leader(self, other_than=None):
-        """The leader of the highest term, if a majority follows it; else None."""
+        """The leader of the highest term, if a majority follows it and it has applied its log; else None."""
         healths = {}
         for queen in self.live_queens():
             try:
@@ -378,7 +387,8 @@ class Cluster:
         agreeing = [
             h for h in healths.values() if h["leader"] == leader.address and h["term"] == healths[leader]["term"]
         ]
-        return leader if len(agreeing) > len(self.queens) // 2 and healths[leader]["status"] == "READY" else None
+        is_ready = healths[leader]["status"] == "READY" and has_applied_its_log(healths[leader])
+        return leader if len(agreeing) > len(self.queens) // 2 and is_ready else None
 
     def await_leader(self, other_than=None):
         return await_(lambda: self.leader(other_than), "a majority of queens follows one leader")

@@ -20,8 +20,8 @@ class Watch(threading.Thread):
         self.polls = 0
         self._end = threading.Event()
 
-    def look(self, queen):
-        health = queen.health(timeout=1 * SLOWNESS)
+    def look(self, queen, timeout=None):
+        health = queen.health(timeout)
         states = [(t["term"], t["state"]) for t in health["transitions"]]
         states.append((health["term"], health["raft_state"]))
         for term, state in states:
@@ -33,7 +33,7 @@ class Watch(threading.Thread):
         while not self._end.wait(self.interval_s):
             for queen in self.cluster.live_queens():
                 try:
-                    self.look(queen)
+                    self.look(queen, 1 * SLOWNESS)
                 except (OSError, http.client.HTTPException, ValueError):
                     pass
 
