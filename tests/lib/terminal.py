@@ -89,13 +89,16 @@ class Terminal:
             children = file.read().split()
         return int(children[0]) if children else None
 
+    def _enter(self, command):
+        """In one line with `clear`, which could otherwise erase the echo of the command, and leave its output behind a prompt."""
+        self.type(f"clear; {command}")
+        self.press("Enter")
+
     def run(self, command):
         """Runs a command line, and returns its output when it has ended."""
         mark = next(_numbers)
-        self.press("clear", "Enter")
-        self.type(f"{command}; echo end-{mark}-$?")
-        self.press("Enter")
-        self.await_text(rf"end-{mark}-\d")
+        self._enter(f"{command}; echo end-{mark}-$?")
+        self.await_text(rf"(?s)end-{mark}-\d.*ready\$")
         return self.text()
 
     def modes(self):
@@ -109,9 +112,7 @@ class Terminal:
         return settings, self.tmux("display-message", "-p", flags)
 
     def start(self, *arguments, environment=""):
-        self.press("clear", "Enter")
-        self.type(f"{environment} {HIVETOP} {' '.join(arguments)}")
-        self.press("Enter")
+        self._enter(f"{environment} {HIVETOP} {' '.join(arguments)}")
 
     def await_prompt(self):
         await_(lambda: self.program() is None, "hivetop has ended")

@@ -131,7 +131,7 @@ def test_quitting_asks_whether_to_end_the_cluster(start_local, open_terminal, ke
     terminal.await_prompt()
     terminal.type("echo status-$?")
     terminal.press("Enter")
-    terminal.await_text(f"^status-{status}$")
+    terminal.await_text(f"status-{status}$")
     assert state_of(cluster, "q1") == "running"  # the launcher acts on the answer
 
 

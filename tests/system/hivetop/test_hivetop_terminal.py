@@ -131,7 +131,7 @@ def test_in_the_background_it_leaves_the_terminal_alone(open_terminal):
         terminal.await_text("UNKNOWN")
         pid = terminal.program()
         terminal.press("C-z")
-        terminal.await_text("Stopped")
+        terminal.await_text(r"(?s)Stopped.*ready\$")
         before, seen = terminal.text(), Stranger.number
         os.kill(pid, signal.SIGCONT)
         await_(lambda: Stranger.number > seen + 10, "it asks on")  # each answer would change the message
