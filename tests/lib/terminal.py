@@ -3,6 +3,7 @@
 import contextlib
 import fcntl
 import itertools
+import json
 import os
 import pty
 import re
@@ -13,6 +14,7 @@ import struct
 import subprocess
 import tempfile
 import termios
+import time
 
 from cluster import BUILD, HIVE, PATIENCE_S, await_
 
@@ -147,16 +149,38 @@ class Terminal:
 
         return await_(lasting, "the leader shows that has served a read")
 
+    def has_one_winner_after(self, term):
+        """The panel has only the last election. If that has deposed an earlier winner, it does not show the first cause."""
+        command = [os.path.join(BUILD, "bin", "launcher"), "events", "--json"]
+        events = json.loads(subprocess.check_output(command, env=self.environment, timeout=PATIENCE_S))["events"]
+        return sum(event["event"] == "leader" and event["term"] > term for event in events) == 1
+
+    def rewind_until(self, pattern):
+        """Looks at each second of the past."""
+
+        def moment(text):
+            return re.findall(r"FROZEN \S+|goes back only", text)
+
+        for step in itertools.count(1):
+            screen = self.text()
+            if re.search(pattern, screen, re.MULTILINE):
+                return
+            assert "goes back only" not in screen, f"'{pattern}' is not in the past; the screen:\n{screen}"
+            if step % 5 == 0:
+                time.sleep(0.8)  # or the key would count as held, and its steps would be dropped, or grow
+            self.press("[")
+            await_(lambda screen=screen: moment(self.text()) != moment(screen), "an earlier moment shows")
+
     def select(self, name):
         self.press("g")
         # Until that key has taken effect, another row is selected. A picture has no such rows.
         await_(lambda: not re.search(r"^ .[ +]\S+ .*\n>", self.text(), re.MULTILINE), "the first row is selected")
         for _ in range(100):
-            if self.selected() == name:
+            before = await_(self.selected, "a row is selected")
+            if before == name:
                 return
-            before = self.selected()
             self.press("j")
-            await_(lambda: self.selected() != before, f"the selection leaves {before}")
+            await_(lambda: self.selected() not in (before, None), f"the selection leaves {before}")
         raise AssertionError(f"{name} is not there:\n{self.text()}")
 
 

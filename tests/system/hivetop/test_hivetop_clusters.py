@@ -82,7 +82,7 @@ def test_a_paused_and_a_dead_node_never_hold_the_dashboard_up(start_local, open_
 
 def test_pause_resume_and_submit(start_local, open_terminal):
     cluster = start_local(queens=3, drones=2)
-    terminal = open_terminal(cluster.environment)
+    terminal = open_terminal(cluster.environment, rows=90)  # with room for the events, also after split votes
     terminal.start()
     terminal.await_queens(3)
     leader, term = terminal.leader()
@@ -96,6 +96,7 @@ def test_pause_resume_and_submit(start_local, open_terminal):
     await_(lambda: "follower" in terminal.row(leader), "the old leader follows")
     terminal.await_text(f"{leader} was resumed by you")
 
+    terminal.await_lasting_leader_after(term)
     terminal.press("S")
     terminal.type("hello from the dashboard")
     terminal.await_text("^text task: hello from the dashboard$")

@@ -1,5 +1,6 @@
 """The drawing of real elections and writes: it is read from the text, and compared with the events of the queens."""
 
+import functools
 import json
 import re
 
@@ -47,12 +48,22 @@ def watch(state, open_terminal, *arguments, environment=""):
     return terminal
 
 
+def kill_leader(state, terminal, kill=None):
+    """Returns the old leader, the new one and its term, once that election is the only one since the kill."""
+    while True:
+        old, term = terminal.await_leader_after(0)
+        (kill or functools.partial(state.order, "kill"))(old)
+        new, later = terminal.await_lasting_leader_after(term)
+        if terminal.has_one_winner_after(term):
+            return old, new, later
+        state.order("restart", old)
+        terminal.await_queens(5)
+
+
 @pytest.mark.parametrize("locale", ["C.UTF-8", "C"])
 def test_the_arrows_are_the_votes_of_the_queens(state, open_terminal, locale):
     terminal = watch(state, open_terminal, environment=f"LC_ALL={locale}")
-    old, term = terminal.leader()
-    state.order("kill", old)
-    new, term = terminal.await_lasting_leader_after(term)
+    old, new, term = kill_leader(state, terminal)
     terminal.await_text(f"ELECTION of term {term}: {new} won in .* ago")
     terminal.await_text(f"{old}, the leader, is killed")
     await_(lambda: agrees(state, terminal.text(), term), "the screen has the votes")
@@ -95,12 +106,16 @@ def test_recordings_and_exports_have_a_transfer(state, open_terminal, tmp_path):
 
 def test_the_leader_is_killed_in_the_picture(state, open_terminal):
     terminal = watch(state, open_terminal)
-    old, term = terminal.leader()
-    terminal.select(old)
-    terminal.press("v", "K")
-    terminal.await_text(f"Kill {old}")
-    terminal.press("y")
-    terminal.await_leader_after(term)
+
+    def kill(leader):
+        terminal.press("Escape")  # the picture of an earlier attempt
+        terminal.await_text("QUEENS")
+        terminal.select(leader)
+        terminal.press("v", "K")
+        terminal.await_text(f"Kill {leader}")
+        terminal.press("y")
+
+    old, _, _ = kill_leader(state, terminal, kill)
     terminal.await_text(rf"(?s)REPLAY step.*{old} DOWN.*{old}, the leader, is killed")
     terminal.press("R")
     terminal.await_text("queens 5/5")
@@ -219,7 +234,7 @@ def test_a_queen_that_was_down_catches_up(state, open_terminal):
     state.order("restart", follower)
     terminal.await_text(rf"{follower} is back: next index \d+, match index \d+")
     terminal.await_text(f"{follower} has caught up: match index {index}")
-    state.order("kill", leader)
+    kill_leader(state, terminal)
     terminal.await_text("ELECTION of term")
     terminal.await_text("sees the leader's connection close")
 

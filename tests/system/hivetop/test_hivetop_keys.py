@@ -586,7 +586,7 @@ def test_a_task_is_stopped_restarted_and_its_output_followed(start_local, open_t
 
     terminal.press("q")
     await_(lambda: "idle" in terminal.row("d1"), "the drone is idle")
-    await_(lambda: re.search(" busy .* job ", past_row(terminal, "d1")), "in the past, the task has its name")
+    terminal.rewind_until(" d1 busy .* job ")  # in the past, the task has its name
     terminal.press("0", "t")
     terminal.await_text(r"^>task-\d+ +stopped")
     terminal.press("R")
@@ -651,9 +651,3 @@ def test_the_output_of_a_failing_service_is_one_key_away(start_local, open_termi
     terminal.await_text(r"^>task-\d+ +service")
     terminal.press("o")
     terminal.await_text(" no database$")
-
-
-def past_row(terminal, name):
-    """The row, one step further back in time."""
-    terminal.press("[")
-    return terminal.row(name)

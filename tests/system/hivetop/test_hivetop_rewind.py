@@ -22,7 +22,7 @@ def header(terminal):
 
 def press_until(terminal, key, pattern):
     """Presses keys like a user who searches: the next key follows when the screen shows the effect of the last one."""
-    for _ in range(25):
+    for _ in range(100):
         before = terminal.text()
         if re.search(pattern, before, re.MULTILINE):
             return
@@ -38,22 +38,21 @@ def await_seconds_of(terminal, leader):
 
 def test_the_past_can_be_looked_at(start_local, open_terminal):
     cluster = start_local(queens=3, drones=1)
-    terminal = open_terminal(cluster.environment, columns=110, rows=34)
+    terminal = open_terminal(cluster.environment, columns=110, rows=90)  # with room for the events, also after split votes
     terminal.start("-d", "0.2")
     terminal.await_text(r"leader q\d, term")
     first, term = terminal.leader()
     await_seconds_of(terminal, first)
     cluster.signal(first, signal.SIGKILL)
-    terminal.await_text(rf"leader (?!{first})q\d, term")
-    second, later = terminal.leader()
-    assert later > term
+    second, later = terminal.await_lasting_leader_after(term)
+    assert second != first
     terminal.await_text(rf"{second} became leader of term {later}")
 
-    press_until(terminal, "[", rf"leader {first}, term {term} .*FROZEN")
-    assert f"{second} became leader of term {later}" not in terminal.text()
-    assert "LEADER" in terminal.row(first) and "DOWN" not in terminal.row(first)
+    terminal.rewind_until(rf"leader {first}, term {term} .*FROZEN")
     terminal.press("K")
     terminal.await_text("this is the past")
+    assert f"{second} became leader of term {later}" not in terminal.text()
+    assert "LEADER" in terminal.row(first) and "DOWN" not in terminal.row(first)
     shown = header(terminal)
     terminal.press("z")  # playback continues from there, to the election, and to the present
     terminal.await_text(rf"leader {second}, term {later} .*PAST")
@@ -62,7 +61,7 @@ def test_the_past_can_be_looked_at(start_local, open_terminal):
     terminal.press("0")
     terminal.await_text(rf"leader {second}, term {later} .*LIVE")
     terminal.press("{")
-    terminal.await_text(rf"FROZEN(.*\n)*.*became leader of term {later}")
+    terminal.await_text(rf"FROZEN(.*\n)*.*ELECTION of term (?!{term}:)")  # a second after its start, it may still be open
     terminal.press("}")
     terminal.await_text("no later election")
     terminal.press("]")
@@ -100,8 +99,7 @@ def test_recording_continues_while_the_display_is_frozen(start_local, open_termi
     assert terminal.lines()[2:] == frozen
     terminal.press("0")
     terminal.await_text(rf"^.. {victim} DOWN")
-    terminal.press("[")
-    press_until(terminal, "[", rf"^.. {victim} follower")
+    terminal.rewind_until(rf"^.. {victim} follower")
 
 
 TIMES = ("time_ms", "age_ms", "last_seen_ms", "round_trip_us")

@@ -3,8 +3,7 @@
 import os
 import re
 
-import pytest
-from cluster import ROOT, SLOWNESS, await_, hive
+from cluster import ROOT, hive
 from launched import LAUNCHER
 
 
@@ -14,7 +13,6 @@ def keys_of_the_tutorial():
     return [key for keys in re.findall(r"[Pp]ress `(.)`(?: and `(.)`)?", text) for key in keys if key]
 
 
-@pytest.mark.skipif(SLOWNESS > 1, reason="the command uses the default timers")
 def test_the_keys_of_the_tutorial_do_what_it_says(state, open_terminal):
     keys = keys_of_the_tutorial()
     terminal = open_terminal(state.environment)
@@ -25,16 +23,22 @@ def test_the_keys_of_the_tutorial_do_what_it_says(state, open_terminal):
         for effect in effects:
             terminal.await_text(effect)
 
-    def harm_the_leader(key, question, cause):
+    def harm_the_leader(key, question, cause, remedy):
         terminal.await_text("^ WELL")
         name, term = terminal.leader()
         terminal.select(name)
         press(key, f"{question} {name}", r"Yes \(y\)")
-        press("y", f"{name}, the leader, is {cause}", "wins and leads")
-        terminal.await_leader_after(term)
+        press("y")
+        terminal.await_lasting_leader_after(term)
+        if not terminal.has_one_winner_after(term):
+            state.order(remedy, name)
+            keys[:0] = key, "y"
+            return harm_the_leader(key, question, cause, remedy)
+        terminal.await_text(f"{name}, the leader, is {cause}")
+        terminal.await_text("wins and leads")
         return name
 
-    terminal.type(f"{LAUNCHER} --top\n")
+    terminal.type(f"{LAUNCHER} --top --election-timeout {state.election}\n")
     terminal.await_text("Try it: press K")
     terminal.type("?")
     for key in set(keys) - {"y", "d"}:  # answers, which their questions show
@@ -42,13 +46,13 @@ def test_the_keys_of_the_tutorial_do_what_it_says(state, open_terminal):
     terminal.type("q")
     press("E", "WRITE x=1: committed", "answers the client: success")
 
-    name = harm_the_leader("K", "Kill", "killed")
+    name = harm_the_leader("K", "Kill", "killed", "restart")
     leader, _ = terminal.leader()
     terminal.select(next(other for other in ("q1", "q2", "q3") if other not in (name, leader)))
     press("E", "WRITE x=2: committed")
     terminal.select(name)
     press("R", f"{name} follower", f"{name} is back: next index", f"{name} has caught up: match index")
-    name = harm_the_leader("P", "Pause", "paused")
+    name = harm_the_leader("P", "Pause", "paused", "resume")
     press("P", f"{name} follower")
 
     terminal.await_text("^ WELL")
@@ -81,10 +85,7 @@ def test_the_keys_of_the_tutorial_do_what_it_says(state, open_terminal):
     press("v", "QUEENS 5/5")
     press("O", r"CLIENT +[1-9]\d* writes/s")
     press("[", "FROZEN")
-    while f"{name} pre-vote" not in (screen := terminal.text()):
-        moment = re.search(r"FROZEN \S+", screen)[0]
-        terminal.type("[")
-        await_(lambda moment=moment: moment not in terminal.text(), "an earlier moment is shown")
+    terminal.rewind_until(f"{name} pre-vote")
     press("0", "LIVE")
     press("q", "keep it running")
     press("d", "runs in the background")
