@@ -34,11 +34,14 @@ class Page:
         os.close(to_browser)
         os.close(from_browser)
         self.numbers, self.received, self.session = itertools.count(1), b"", None
-        targets = self.call("Target.getTargets")["targetInfos"]
-        target = next(target["targetId"] for target in targets if target["type"] == "page")
+        target = await_(self._find_tab, "chromium has opened a tab")
         self.session = self.call("Target.attachToTarget", targetId=target, flatten=True)["sessionId"]
         self.call("Page.navigate", url=url)
         await_(lambda: self.run("location.href != 'about:blank' && document.readyState") == "complete", "the page is there")
+
+    def _find_tab(self):
+        targets = self.call("Target.getTargets")["targetInfos"]
+        return next((target["targetId"] for target in targets if target["type"] == "page"), None)
 
     def close(self):
         self.process.kill()

@@ -69,11 +69,14 @@ class Terminal:
     def takes_mouse(self):
         return self.tmux("display-message", "-p", "#{mouse_any_flag}").strip() == "1"
 
-    def point(self, column, row, button=0):
-        """Sends a click at this place, as a terminal reports it. Buttons 64 and 65 are the mouse wheel."""
+    def point(self, column, row, button=0, times=1):
+        """Sends clicks at this place, as a terminal reports them. Buttons 64 and 65 are the mouse wheel. tmux itself times
+        them, since the start of another client can take longer than a double click."""
+        click = []
         for code in (button, 3) if button == 0 else (button,):  # 3: the button is released
             codes = [0x1B, ord("["), ord("M"), 32 + code, 33 + column, 33 + row]
-            self.tmux("send-keys", "-H", *(f"{code:x}" for code in codes))
+            click += ["send-keys", "-H", *(f"{code:x}" for code in codes), ";", "run-shell", "-d", "0.03", ";"]
+        self.tmux(*click * times)
 
     def resize(self, columns, rows):
         self.tmux("resize-window", "-x", str(columns), "-y", str(rows))

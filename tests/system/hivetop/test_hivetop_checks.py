@@ -79,11 +79,11 @@ def test_the_checks_report_no_violation_under_faults(start_cluster):
 
         behind = cluster.followers()[0]
         behind.kill()
-        applied = cluster.await_leader().health()["log"]["applied"]
-        await_(lambda: cluster.await_leader().health()["log"]["first"] > applied, "the log that she lacks is gone")
+        lacking = cluster.await_leader().health()["log"]["last"] + 1
+        await_(lambda: cluster.await_leader().health()["log"]["first"] > lacking, "the log that she lacks is gone")
         behind.start()
         cluster.await_caught_up(behind)
-        assert behind.health()["log"]["snapshot"] >= applied
+        assert behind.health()["log"]["snapshot"] >= lacking
         watcher.await_more("a snapshot was installed")
 
         paused = cluster.await_leader()
@@ -303,6 +303,6 @@ def test_a_violation_is_on_the_screen_and_c_shows_the_evidence(calm, open_termin
         terminal.await_text(r"SAFETY VIOLATION")
         terminal.press("c")
         terminal.await_text(r"disagree at index \d+")
-        assert "0123456789abcdef" in terminal.text()
+        terminal.await_text("0123456789abcdef")
     finally:
         fake.close()

@@ -98,6 +98,7 @@ def test_pause_resume_and_submit(start_local, open_terminal):
 
     terminal.await_lasting_leader_after(term)
     terminal.press("S")
+    terminal.await_text("^text task:")
     terminal.type("hello from the dashboard")
     terminal.await_text("^text task: hello from the dashboard$")
     terminal.press("Enter")

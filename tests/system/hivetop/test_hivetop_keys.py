@@ -199,7 +199,7 @@ def test_pasted_text_is_whole_in_any_encoding(start_local, open_terminal, tmp_pa
     (tmp_path / "text").write_bytes("grüße an alle é".encode(encoding))
     terminal.tmux("load-buffer", str(tmp_path / "text"))
     terminal.tmux("paste-buffer", "-p")
-    terminal.await_text(f"^text task: {re.escape(shown)}$", seconds=5 * SLOWNESS)
+    terminal.await_text(f"^text task: {re.escape(shown)}$")
 
 
 def test_answers_typed_before_the_question_is_shown_are_ignored(start_local, open_terminal):
@@ -257,12 +257,11 @@ def test_the_second_click_of_two_is_no_answer(start_local, open_terminal):
 
     def click_signal(column, times):
         terminal.press("F9")
-        terminal.await_text("Send to d1")
+        terminal.await_text("(?s)Send to d1.*SIGSTOP")
         row = next(i for i, line in enumerate(terminal.lines()) if "SIGSTOP" in line)
         column = column or terminal.lines()[row].index("SIGSTOP")
-        for _ in range(times):
-            terminal.point(column, row)
-        terminal.await_text(r"Pause d1 .*\?")
+        terminal.point(column, row, times=times)
+        terminal.await_text(r"(?s)Pause d1 .*\?.*Yes")
         return row
 
     row = click_signal(None, 1)
@@ -338,7 +337,7 @@ def test_the_mouse_selects_sorts_and_scrolls(start_local, open_terminal):
     terminal.await_text(r"^...q3 .*\n...q2 .*\n...q1 ")
     terminal.press("q")
     terminal.await_prompt()
-    assert not terminal.takes_mouse()
+    await_(lambda: not terminal.takes_mouse(), "it has let the mouse go")
 
 
 def test_tmux_passes_on_a_click_beyond_column_222(start_local, open_terminal):
@@ -408,7 +407,7 @@ def test_it_stays_open_while_the_cluster_is_replaced(state, open_terminal):
 def test_a_link_is_cut_and_healed(state, open_terminal):
     port = free_ports(3)
     state.start("-q", "3", "-d", "0", "--port-queens", str(port), "--election-timeout", CALM_ELECTION).await_ready()
-    terminal = open_terminal(state.environment)
+    terminal = open_terminal(state.environment, rows=50)  # the attempts of q2 must leave room for the events
     terminal.start()
     terminal.await_queens(3)
     terminal.press("g", "Space", "Space", "X")
@@ -445,7 +444,7 @@ def test_mouse_reports_are_off_while_it_is_stopped(open_terminal, dead_address):
     await_(terminal.takes_mouse, "it takes the mouse again")
     terminal.press("q")
     terminal.await_prompt()
-    assert not terminal.takes_mouse()
+    await_(lambda: not terminal.takes_mouse(), "it has let the mouse go")
 
 
 @pytest.mark.parametrize("watched", ["panel", "small", "list"])
@@ -459,6 +458,9 @@ def test_without_a_leader_the_tasks_are_the_last_known_ones(watched, start_local
     def line(text):
         """Without CPU and MEM, which come from the drone."""
         return next((re.sub(rf"( +\S+){{2}} {text}", "", line) for line in terminal.lines() if text in line), "")
+
+    def age_of_list():
+        return int(terminal.await_text(r"list is from (\d+)s")[1])
 
     run("old", "sleep", "500")
     terminal.start()
@@ -475,6 +477,7 @@ def test_without_a_leader_the_tasks_are_the_last_known_ones(watched, start_local
     terminal.await_text(r"running .* new: sleep" if watched == "list" else r"busy .* new \d+s")
     if watched == "panel":
         terminal.await_text(r"d1 +new\b")
+        terminal.await_text("old: stopped")
     cluster.launcher("kill", "q1")
     terminal.await_text("NO WRITES")
     if watched == "list":
@@ -487,8 +490,8 @@ def test_without_a_leader_the_tasks_are_the_last_known_ones(watched, start_local
     terminal.await_text(not_fetched if watched == "small" else r"stopped .* old: sleep")
     row = line("new: sleep")
     assert " running " in row
-    age = int(re.search(r"list is from (\d+)s", terminal.text())[1])
-    terminal.await_text(f"list is from ({age + 2}|{age + 3})s")
+    age = age_of_list()
+    await_(lambda: age_of_list() >= age + 2, "the list gets older")
     assert line("new: sleep") == row
 
     cluster.launcher("restart", "q1")
@@ -549,11 +552,12 @@ def test_output_that_looks_like_the_log_of_a_node_is_shown_as_it_is(start_local,
     terminal.await_text("^ +" + re.escape(line))
 
 
-def test_a_task_is_stopped_restarted_and_its_output_followed(start_local, open_terminal):
+def test_a_task_is_stopped_restarted_and_its_output_followed(start_local, open_terminal, tmp_path):
     cluster = start_local(queens=1, drones=1)
     terminal = open_terminal(cluster.environment, columns=120)
     program = "trap 'printf \"last words\"; trap - TERM; kill $$' TERM; "
-    program += "i=0; while :; do echo line $((i+=1)); sleep 0.1; done"
+    program += f"echo line 1; until test -e {tmp_path}/more; do sleep 0.1; done; "
+    program += "seq -f 'line %g' 2 40; while :; do sleep 0.1; done"
     submitted = hive("run", "--name", "job", "--", "sh", "-c", program, environment=cluster.environment)
     assert submitted.returncode == 0, submitted.stderr
     terminal.start()
@@ -565,7 +569,8 @@ def test_a_task_is_stopped_restarted_and_its_output_followed(start_local, open_t
     terminal.press("o")
     terminal.await_text(r"OUTPUT task-\d+ job, running")
     terminal.await_text("^ +line 1$")  # its time is not known
-    terminal.await_text("line 20$")
+    (tmp_path / "more").touch()
+    terminal.await_text("line 40$")
     assert hive("restart", "job", environment=cluster.environment).returncode == 0
     terminal.press("f")  # what follows may have left the screen already
     terminal.type("~last|attempt")
@@ -574,6 +579,7 @@ def test_a_task_is_stopped_restarted_and_its_output_followed(start_local, open_t
     terminal.await_text("last words$")  # the program has not ended that line
     terminal.press("Escape", "Escape")
     terminal.await_text("TASKS 1 ")
+    await_(lambda: hive("logs", "job", environment=cluster.environment).stdout.endswith(b"line 40\n"), "attempt 2 has printed")
 
     terminal.press("T")
     terminal.await_text(r"Stop task-\d+ \(job\)\?")
@@ -595,7 +601,7 @@ def test_a_task_is_stopped_restarted_and_its_output_followed(start_local, open_t
     terminal.await_text(r"task-\d+ \(job\) restarted as task-\d+")
     terminal.await_text(r"^>task-\d+ +running +d1")
     terminal.press("o")
-    terminal.await_text("line 3$")
+    terminal.await_text("line 40$")
     terminal.press("Escape")
     terminal.await_text(r"^>task-\d+ +running +d1")
     cluster.launcher("kill", "d1")

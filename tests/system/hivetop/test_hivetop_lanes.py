@@ -26,11 +26,10 @@ def test_an_election_shows_as_it_happened(start_local, open_terminal):
     new, new_term = terminal.await_lasting_leader_after(term)
     await_(lambda: re.search(r"C#+$", lane(terminal.text(), new)), "the election shows in the new leader's lane")
     await_(lambda: re.search(r"#x+$", lane(terminal.text(), leader)), "the old one is down")
-    terminal.await_text(rf"^= QUEENS .*(t{term})?\|t{new_term}")
-    election = lane(terminal.text(), new).rindex("C")  # it may have been a candidate before
-    heading = next(line for line in terminal.lines() if line.startswith("= QUEENS"))
-    bar = heading.index(f"|t{new_term}") - heading.index("CPU  MEM ") - 9
-    assert -1 <= bar - election <= 1, terminal.text()  # the timeline may have moved between two polls
+    heading = terminal.await_text(rf"^= QUEENS .*(t{term})?\|t{new_term}")
+    election = lane(heading.string, new).rindex("C")  # it may have been a candidate before
+    bar = heading[0].index(f"|t{new_term}") - heading[0].index("CPU  MEM ") - 9
+    assert -1 <= bar - election <= 1, heading.string  # the candidacy may reach into the next cell
     terminal.press("q")
     terminal.await_prompt()
 

@@ -33,7 +33,8 @@ def test_logs_are_merged_followed_filtered_searched_and_saved(start_local, open_
     terminal.press("a")
     terminal.await_text("LOGS of all 5 nodes")
     terminal.await_text(r"^d1 .* registered")
-    assert shown_times(terminal) == sorted(shown_times(terminal)) and len(shown_times(terminal)) > 5
+    times = shown_times(terminal)
+    assert times == sorted(times) and len(times) > 5
 
     cluster.signal(leader, signal.SIGKILL)  # the others elect one, while the screen follows
     terminal.await_text(rf"^(?!{leader})q\d .* state=LEADER")
@@ -125,6 +126,7 @@ def test_a_large_screen_has_the_end_of_the_selected_nodes_log(start_local, open_
     terminal.await_text("LOGS d1 ")
     terminal.await_text(r"I registered queen=")
     terminal.press("S")
+    terminal.await_text("^text task:")  # an earlier Enter would not count
     terminal.type("a new task")
     terminal.press("Enter")
     terminal.await_text(r"TASKS 1 done(.*\n)+.* \d+s +d1 +a new task")

@@ -25,7 +25,7 @@ def test_once_prints_plain_text(start_local):
 
     result = cluster.hivetop()
     assert result.returncode == 0
-    assert result.stdout.decode().splitlines()[0] == lines[0]
+    assert result.stdout.decode().startswith(lines[0].partition("commit")[0])  # a new cluster still commits entries
     assert b"not a terminal" in result.stderr
 
 
@@ -70,7 +70,7 @@ def test_without_a_cluster_hivetop_explains_how_to_start_one(tmp_path):
 
 
 def test_exit_status_3_if_no_node_answers(dead_address):
-    result = run_hivetop("--connect", dead_address, "--once", "--timeout", "300ms")
+    result = run_hivetop("--connect", dead_address, "--once", "--timeout", "2s")
     assert result.returncode == 3
     assert b" DOWN " in result.stdout and b"none of the 1 nodes answered" in result.stderr
 

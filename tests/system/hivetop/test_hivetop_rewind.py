@@ -118,8 +118,8 @@ def test_a_recording_shows_what_was_shown(start_local, tmp_path):
     recording = tmp_path / "lesson.jsonl"
     watcher = subprocess.Popen(
         [HIVETOP, "--record", recording, "--json", "-n", "15", "-d", "0.2"], env=cluster.environment,
-        stdout=subprocess.PIPE)  # fmt: skip
-    frames = [json.loads(watcher.stdout.readline())]
+        stdout=subprocess.PIPE, bufsize=0)  # fmt: skip
+    frames = [json.loads(watcher.stdout.readline())]  # communicate() would miss what a buffer has read ahead
     cluster.launcher("kill", frames[0]["leader_name"])
     cluster.launcher("pause", "d1")
     frames += [json.loads(line) for line in watcher.communicate(timeout=PATIENCE_S)[0].splitlines()]

@@ -116,6 +116,7 @@ def test_keys_of_etcd_are_browsed_without_writing_to_its_log(state, open_termina
     for first in range(0, 300, 100):
         call("kv/txn", {"success": [{"request_put": pair(b"user/%03d" % (first + i), b"x")} for i in range(100)]})
     terminal = open_terminal(state.environment)
+    await_(lambda: b"not_decided" not in send(state.node("e1")["address"], "GET", "/version"), "etcd has logged its version")
     index = call("maintenance/status", {})["raftIndex"]
     terminal.start()
     terminal.await_text("LEADER")

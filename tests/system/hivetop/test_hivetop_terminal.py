@@ -103,7 +103,7 @@ def test_stopping_and_going_on(open_terminal, dead_address):
     terminal.await_text(r"^ hivetop +queens 0")
     terminal.press("q")
     terminal.await_prompt()
-    assert re.search(r"end-\d+-0\nready\$ fg$", terminal.text(), re.MULTILINE), "the prompt is below the earlier lines"
+    terminal.await_text(r"end-\d+-0\nready\$ fg$")  # the prompt is below the earlier lines
     assert terminal.modes() == before
 
 
