@@ -4,13 +4,13 @@ import contextlib
 import pathlib
 
 import pytest
-from cluster import HIVE, PATIENCE_S, SLOWNESS, TOKEN, Cluster, await_, connect, hive
+from cluster import HIVE, PATIENCE_S, TOKEN, Cluster, await_, connect, hive
 from history import check
 from programs import alive, instances_of, run, start_drone, verb
 from releases import RELEASES, V0_3, V1_0, V1_2, V1_3, each_release
 from turmoil import Turmoil
 
-TIMERS = ["--election-timeout", f"{300 * SLOWNESS}-{600 * SLOWNESS}ms", "--snapshot-entries", "100"]
+SNAPSHOTS = ["--snapshot-entries", "100"]
 
 
 def upgrade(node):
@@ -32,7 +32,7 @@ def longest_gap(history):
     *(pytest.param(release, TOKEN, True, id=f"{release}-token-leader-first") for release in RELEASES),
     pytest.param(RELEASES[-1], None, False, id=f"{RELEASES[-1]}-leader-last")])  # fmt: skip
 def test_no_write_is_lost_in_an_upgrade(start_cluster, tmp_path, release, token, leader_first):
-    cluster = start_cluster(queens=3, drones=2, token=token, queen_options=TIMERS, program=release.program())
+    cluster = start_cluster(queens=3, drones=2, token=token, queen_options=SNAPSHOTS, program=release.program())
     cluster.await_leader()
     turmoil = Turmoil(cluster, keys=4)
     tasks = []
@@ -44,6 +44,7 @@ def test_no_write_is_lost_in_an_upgrade(start_cluster, tmp_path, release, token,
                 waiting = hive("wait", "--queens", "3", "--connect", queen.address, environment=cluster.environment)
                 assert waiting.returncode == 0, waiting.stderr
             upgrade(queen)
+            cluster.get("via-q1")  # a new leader can be deposed, and lose a write, until it has served a read
             for via in cluster.queens:
                 assert cluster.put(f"via-{via.name}", b"1", via=via).status in (200, 201)
             tasks.append(cluster.submit(f"after {queen.name}"))
@@ -83,7 +84,7 @@ def test_the_status_says_why_an_old_drone_gets_no_tasks(start_cluster):
 @each_release(since=V1_0)
 def test_services_keep_running_in_an_upgrade(start_cluster, release):
     patient = ["--drone-suspect", "30s", "--drone-lost", "60s"]
-    cluster = start_cluster(queens=3, queen_options=[*TIMERS, *patient], program=release.program())
+    cluster = start_cluster(queens=3, queen_options=[*SNAPSHOTS, *patient], program=release.program())
     crashed, drained = start_drone(cluster), start_drone(cluster)
     cluster.await_drones()
     service, mark = run(cluster, "--name", "web", "--replicas", "2", "--port", "http", "--check", "true", "sleep", "600")
@@ -106,7 +107,7 @@ def test_services_keep_running_in_an_upgrade(start_cluster, release):
         return {pid for pid in alive(mark) if pathlib.Path(f"/proc/{pid}/comm").read_text(encoding="utf-8") == "sleep\n"}
 
     await_(lambda: len(instances()) == 2, "both instances run")
-    before, processes = instances(), await_(programs, "their programs are found")
+    before, processes = instances(), await_(lambda: len(now := programs()) == 2 and now, "their programs are found")
     assert len(processes) == len({drone for drone, _, _ in before.values()}) == 2
     for queen in [*cluster.followers(), cluster.await_leader()]:
         upgrade(queen)
