@@ -39,8 +39,7 @@ def test_kill_the_leader_and_watch_the_election(start_local, open_terminal):
     terminal.await_text(rf"q\d is a candidate in term {new_term}")
     terminal.await_text(rf"{new_leader} became leader of term {new_term}")
     terminal.press("e")
-    await_(lambda: terminal.row(new_leader), "the nodes show again")
-    assert "LEADER" in terminal.row(new_leader)
+    await_(lambda: "LEADER" in terminal.row(new_leader), "the nodes show again, with the new leader")
     terminal.await_text(r"\A.*queens 4/5.*\n.*survives 1 more failure")  # once the others have reported the new leader
 
     terminal.press("R")  # needs no question

@@ -2,6 +2,7 @@
 
 import json
 import re
+import time
 
 import pytest
 
@@ -563,6 +564,7 @@ def test_a_task_is_stopped_restarted_and_its_output_followed(start_local, open_t
     terminal.start()
     terminal.await_queens(1)
     await_(lambda: re.search(r"busy .* job \d+s ", terminal.row("d1")), "the drone's row names what it runs")
+    time.sleep(2)  # so that the steps into the past, of one second, cannot skip this
     terminal.press("t")
     terminal.await_text(r"^>task-\d+ +running +d1 .* job: sh -c")
 

@@ -90,7 +90,7 @@ def test_recording_continues_while_the_display_is_frozen(start_local, open_termi
     terminal.await_text(r"leader q\d, term")
     await_seconds_of(terminal, terminal.leader()[0])
     terminal.press("z")
-    terminal.await_text("FROZEN")
+    terminal.await_text("(?s)FROZEN.*z go on")  # the frame is there down to its last line
     frozen = terminal.lines()[2:]  # the first line shows how long ago that was, and the second one the present
     victim = next(name for name in ("q1", "q2", "q3") if "LEADER" not in terminal.row(name))
     cluster.signal(victim, signal.SIGKILL)
