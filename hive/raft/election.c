@@ -106,6 +106,7 @@ void raft_election_first(struct raft *raft)
     if (raft->term > 0 || raft->leader != 0 || raft_membership_status(raft) != RAFT_STATUS_VOTER)
         return;
     raft->fast_election = FAST_ELECTIONS;
+    raft->fast_reason = HIVE_REASON_NEW_CLUSTER;
     fast_election(raft, 0, 0);
 }
 
@@ -116,6 +117,7 @@ void raft_election_leader_gone(struct raft *raft, raft_id leader)
         return;
     raft->leader = 0; /* so that other candidates get this server's vote */
     raft->fast_election = FAST_ELECTIONS;
+    raft->fast_reason = HIVE_REASON_LEADER_ENDED;
     fast_election(raft, 0, leader);
 }
 
@@ -152,9 +154,7 @@ void raft_election_timeout(struct raft *raft)
     raft->leader = 0;
     if (!is_repeated)
         raft_set_role(raft, RAFT_CANDIDATE,
-                      raft->fast_election == 0 ? HIVE_REASON_ELECTION_TIMEOUT
-                      : raft->term == 0        ? HIVE_REASON_NEW_CLUSTER
-                                               : HIVE_REASON_LEADER_ENDED);
+                      raft->fast_election ? raft->fast_reason : HIVE_REASON_ELECTION_TIMEOUT);
     begin_election(raft, raft->term + 1, false);
     fast_election(raft, STAGGER_MS, 0);
     count_votes(raft);

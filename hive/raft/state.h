@@ -132,9 +132,10 @@ struct raft {
     /* Before this process was started, it may have supported a lease: no votes until it has ended. */
     int64_t no_vote_until_ms;
     int64_t election_deadline_ms;
-    /* Number of further elections that need not wait for a timeout: the leader's process has ended, or the
-     * cluster is new. */
+    /* Number of further elections that need not wait for a timeout, and why: the leader's process has ended,
+     * or the cluster is new. */
     unsigned fast_election;
+    enum hive_reason fast_reason;
     /* Election timeouts since the last contact with a leader. Counted only without a vote. */
     unsigned idle_timeouts;
     /* See read_index.c; -1: not known. */

@@ -20,6 +20,21 @@ static void change_now(raft_id id, enum raft_change_type type, raft_id member, e
 
 /* ---- the first members ---- */
 
+TEST(a_first_election_that_is_repeated_keeps_its_reason)
+{
+    NETWORK(.nodes = 3);
+    struct raft_configuration founders = network->bootstrap;
+    network->bootstrap.count = 0;
+    start(1);
+    bootstrap(1, &founders);
+    time_out(1);
+    reply_vote(2, 1, true, true);
+    settle();
+    assert_int_equal(term_of(1), 1);
+    time_out(1); /* no votes have come */
+    assert_string_equal(node(1)->reason, "new cluster");
+}
+
 TEST(a_server_without_members_starts_no_election)
 {
     begin_cluster(4, 3);
