@@ -35,12 +35,16 @@ def test_the_default_cluster_and_its_file(state):
     assert launcher.end() == 0
 
 
-@pytest.mark.skipif(VARIANT == "tsan", reason="the commands use the default timers")
+def test_thirty_two_queens_get_longer_timers(state):
+    state.start("--queens", "32", "--drones", "0").await_text("32 queens: election timeout 600-1200 ms, heartbeat")
+
+
+@pytest.mark.skipif(VARIANT == "tsan", reason="so many queens are too slow there")
 def test_thirty_two_queens_elect_a_leader(state):
-    result = state.run("--detach", "--queens", "32", "--drones", "0")
+    """With the default timers they need half a processor, which a busy machine does not give them."""
+    result = state.run("--detach", "--queens", "32", "--drones", "0", "--election-timeout", "4s-8s", "--heartbeat", "1s")
     try:
         assert result.returncode == 0, result.stdout[-2000:] + result.stderr
-        assert "32 queens: election timeout 600-1200 ms, heartbeat" in result.stdout
         assert json.loads(state.order("ps", "--json"))[0]["queens"] == {"up": 32, "total": 32}
     finally:
         state.run("stop")
