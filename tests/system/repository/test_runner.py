@@ -16,10 +16,13 @@ PASSING = "echo 1..1; echo ok 1 - a\n"
 
 
 def run(folder, *options):
-    """The exit status and the lines of the copy of tests/run in this folder."""
+    """The exit status and the lines of the copy of tests/run in this folder. It gets its own temporary files, as pytest
+    would take the time to delete those of earlier runs."""
+    temporary = folder / "build/tmp"
+    temporary.mkdir(exist_ok=True)
     result = subprocess.run([sys.executable, folder / "tests/run", "--build", folder / "build", *options],
                             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, check=False,
-                            env={**os.environ, "PYTHONPATH": os.path.join(ROOT, "tests/lib")})
+                            env={**os.environ, "PYTHONPATH": os.path.join(ROOT, "tests/lib"), "TMPDIR": str(temporary)})
     return result.returncode, result.stdout.splitlines()
 
 
