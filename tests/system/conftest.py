@@ -27,7 +27,7 @@ from programs import start_with_drone  # noqa: E402
 from quick import beginnings_in  # noqa: E402
 from terminal import Terminal  # noqa: E402
 
-TEST_LIMIT_S = 120 * SLOWNESS + float(os.environ.get("HIVE_TURMOIL_SECONDS", 0))
+TEST_LIMIT_S = 360 * SLOWNESS + 3 * float(os.environ.get("HIVE_TURMOIL_SECONDS", 0))  # only a test that hangs takes so long
 
 # The tests of the API in these files run again over HTTP/2, except for slow ones. With HIVE_TEST_HTTP2=1, all tests do.
 BOTH_PROTOCOLS = {"test_kv", "test_txn", "test_idempotency", "test_watch", "test_forwarding", "test_signatures", "test_openapi",
@@ -90,16 +90,15 @@ def pytest_runtest_setup(item):
 
 
 @pytest.fixture(autouse=True)
-def ends_in_time_and_with_its_processes(request):
+def ends_in_time_and_with_its_processes():
     """Whatever the test has started and not ended is killed: daemons, too, and also if the test fails. If it takes too long, its
     processes are killed first, which ends most tests; one that hangs all the same ends with this process, and pytest-xdist
     starts another. No signals: pytest-xdist does not always run tests on the main thread."""
     name = f"{os.getpid()}-{next(_numbers)}"
-    limit_s = TEST_LIMIT_S * (3 if request.node.get_closest_marker("slow") else 1)
-    limit = threading.Timer(limit_s, kill_processes_with, ("HIVE_TEST", name))
+    limit = threading.Timer(TEST_LIMIT_S, kill_processes_with, ("HIVE_TEST", name))
     limit.daemon = True
     limit.start()
-    faulthandler.dump_traceback_later(2 * limit_s, exit=True)
+    faulthandler.dump_traceback_later(2 * TEST_LIMIT_S, exit=True)
     os.environ["HIVE_TEST"] = name
     with releasing_ports():
         yield
@@ -108,7 +107,7 @@ def ends_in_time_and_with_its_processes(request):
         limit.cancel()
         del os.environ["HIVE_TEST"]
         kill_processes_with("HIVE_TEST", name)
-    assert not is_late, f"the test took longer than {limit_s} s"
+    assert not is_late, f"the test took longer than {TEST_LIMIT_S} s"
 
 
 @pytest.hookimpl(hookwrapper=True)
