@@ -256,10 +256,9 @@ def has_applied_its_log(health):
     return term == health["term"] and health["log"]["applied"] >= first
 
 
-def has_settled(leader):
-    """True if all queens have its whole log, and that is committed. Only then has a new cluster recorded its state format, which
-    takes an entry and counts as a change of the members."""
-    health = leader.health()
+def has_settled(health):
+    """True if all queens have the whole log of this leader, and that is committed. Only then has a new cluster recorded its state
+    format, which takes an entry and counts as a change of the members."""
     return {health["log"]["commit"], *(peer.get("match") for peer in health["peers"])} == {health["log"]["last"]}
 
 
@@ -401,7 +400,7 @@ class Cluster:
                 return True
             leader = self.leader()
             return (leader and all(queen.health()["leader"] == leader.address for queen in self.queens)
-                    and has_heard(leader, self.drones) and has_settled(leader))
+                    and has_heard(leader, self.drones) and has_settled(leader.health()))
 
         if self.queens:
             await_(is_ready, "all nodes are ready")

@@ -12,7 +12,6 @@ import subprocess
 import sys
 import tempfile
 import threading
-import types
 import uuid
 
 from cluster import BUILD, HIVE, PATIENCE_S, SLOWNESS, Cluster, await_, call, has_settled
@@ -40,7 +39,7 @@ def await_settled(said):
 
     def leads_and_has_settled(address):
         health = call(address, "GET", "/healthz", token=None).json()
-        return health["raft_state"] == "LEADER" and has_settled(types.SimpleNamespace(health=lambda: health))
+        return health["raft_state"] == "LEADER" and has_settled(health)
 
     await_(lambda: any(map(leads_and_has_settled, re.findall(r"queen +http://(\S+)", said))), "all queens have the whole log")
 

@@ -61,7 +61,7 @@ def await_vote(queen):
 
 def await_stored(cluster):
     """Waits until all followers have the whole log on disk. A queen applies a committed entry before it has stored it."""
-    await_(lambda: has_settled(cluster.await_leader()), "all followers have stored the log")
+    await_(lambda: has_settled(cluster.await_leader().health()), "all followers have stored the log")
 
 
 def wipe(node):

@@ -278,7 +278,7 @@ class Turmoil:
             queen.start()
 
     def run(self, seconds, more_than=0):
-        """Injects faults for this time; on a busy machine, until more than so many puts and gets were answered."""
+        """Injects faults for `seconds`, and longer if the answered puts or gets do not exceed `more_than` by then."""
         deadline = time.monotonic() + seconds
 
         def is_enough():

@@ -382,7 +382,7 @@ def test_the_way_of_an_entry_is_traced(shared):
     for queen in shared.queens:
         await_(lambda queen=queen: queen.health()["log"]["applied"] >= index, f"{queen} has applied it")
     leader = shared.await_leader()
-    await_(lambda: has_settled(leader), "all queens have confirmed it")
+    await_(lambda: has_settled(leader.health()), "all queens have confirmed it")
     steps = json.loads(hive(shared, "trace", "--json", str(index)).stdout)["steps"]
     times = {(step["queen"], step["step"], step.get("peer")): step["time_us"] for step in steps}
     assert [step["time_us"] for step in steps] == sorted(times.values())

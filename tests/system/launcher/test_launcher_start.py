@@ -39,7 +39,7 @@ def test_thirty_two_queens_get_longer_timers(state):
     state.start("--queens", "32", "--drones", "0").await_text("32 queens: election timeout 600-1200 ms, heartbeat")
 
 
-@pytest.mark.skipif(VARIANT == "tsan", reason="so many queens are too slow there")
+@pytest.mark.skipif(VARIANT == "tsan", reason="32 queens are too slow under ThreadSanitizer")
 def test_thirty_two_queens_elect_a_leader(state):
     """With the default timers they need half a processor, which a busy machine does not give them."""
     result = state.run("--detach", "--queens", "32", "--drones", "0", "--election-timeout", "4s-8s", "--heartbeat", "1s")
