@@ -233,7 +233,7 @@ int hive_file_target(const char *path, char **target, struct stat *old, struct h
         *old = (struct stat){0};
         if (errno != ENOENT)
             return failed(error, "write", path);
-        if (lstat(path, &link) < 0) {
+        if (lstat(path, &link) < 0 || !S_ISLNK(link.st_mode)) { /* missing, or created just now */
             *target = hive_strdup(path);
             return 0;
         }

@@ -545,6 +545,32 @@ TEST(a_lock_has_one_holder_while_its_file_comes_and_goes)
     assert_false(atomic_load(&was_shared));
 }
 
+static void *create_empty(void *path)
+{
+    close(open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600));
+    return NULL;
+}
+
+/* The nodes of one host write the same certificate as they start. */
+TEST(a_file_that_appears_meanwhile_is_neither_refused_nor_removed)
+{
+    char *path = hive_strdup(in_folder("shared"));
+    for (int round = 0; round < 100; round++) {
+        pthread_t creator;
+        assert_int_equal(pthread_create(&creator, NULL, create_empty, path), 0);
+        int result = 0;
+        do {
+            char *target;
+            struct stat old;
+            result |= hive_file_target(path, &target, &old, NULL);
+            free(target);
+        } while (pthread_tryjoin_np(creator, NULL) == EBUSY);
+        assert_int_equal(result, 0);
+        assert_int_equal(unlink(path), 0);
+    }
+    free(path);
+}
+
 static void check_state_directory(const char *state_home, const char *home, const char *expected)
 {
     struct hive_error error = {0};
