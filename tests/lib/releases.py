@@ -85,6 +85,12 @@ V1_4 = Release((1, 4, 0), "042ccce07ade7810124abfbd50215e3f4b5c9519")
 RELEASES = [V0_3, V1_0, V1_1, V1_2, V1_3, V1_4]
 
 
+def build_all():
+    for release in RELEASES:
+        with contextlib.suppress(pytest.skip.Exception, AssertionError):  # the tests that need it report that
+            release.build()
+
+
 def each_release(since=V0_3):
     """Runs a test for each `release`."""
     return pytest.mark.parametrize("release", [release for release in RELEASES if release >= since], ids=str)

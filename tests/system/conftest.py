@@ -18,6 +18,7 @@ import pytest
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "lib"))
 
 import http2  # noqa: E402
+import releases  # noqa: E402
 import timings  # noqa: E402
 from cluster import HIVE, SLOWNESS, Cluster  # noqa: E402
 from launched import CALM_ELECTION, ELECTION, Local, State  # noqa: E402
@@ -38,6 +39,8 @@ _numbers = itertools.count(1)
 
 
 def pytest_configure(config):
+    if os.environ.pop("HIVE_BUILD_RELEASES", None):  # see tests/run
+        releases.build_all()  # beside other tests, that can take longer than one test may
     os.environ.setdefault("HIVE_TLS_CA", "")  # whatever cluster this machine has joined
     state = tempfile.TemporaryDirectory(prefix="hive-state-")  # noqa: SIM115 (lives as long as this process)
     config.add_cleanup(state.cleanup)
