@@ -140,8 +140,22 @@ GOLD = $(call once,GOLD,command -v ld.gold >/dev/null && echo -fuse-ld=gold)
 $(OBJ)/hive/api/openapi.o: share/task.schema.json
 $(OBJ)/launcher/replicas/lab.o: $(wildcard share/lab/*)
 
-$(OBJ)/%.o: %.c Makefile
+# A make that is given flags compiles all that was not compiled with them. FLAGS_FILE holds the flags of the last such
+# make, until an object is compiled without them. A make without flags keeps what is built, and so does an installation:
+# sudo drops the user's flags, and dpkg-buildpackage sets its own.
+FLAGS_FILE  := $(OBJ)/flags
+GIVEN_FLAGS := $(if $(filter install%,$(MAKECMDGOALS)),,$(strip $(CPPFLAGS) $(CFLAGS) $(LDFLAGS) $(LDLIBS)))
+SETTINGS    := Makefile $(if $(GIVEN_FLAGS),$(FLAGS_FILE))
+PREPARE      = mkdir -p $(@D)$(if $(GIVEN_FLAGS),, && rm -f $(FLAGS_FILE))
+ifneq ($(GIVEN_FLAGS),$(shell cat $(FLAGS_FILE) 2>/dev/null))
+.PHONY: $(FLAGS_FILE)
+endif
+$(FLAGS_FILE):
 	@mkdir -p $(@D)
+	@printf '%s\n' '$(subst ','\'',$(GIVEN_FLAGS))' > $@
+
+$(OBJ)/%.o: %.c $(SETTINGS)
+	@$(PREPARE)
 	$(call show,CC,$<)$(COMPILE) -MMD -MP -c -o $@ $<
 
 $(COMMON): $(call objects,$(COMMON_SOURCES))
@@ -235,8 +249,8 @@ $(BUILD)/share/hive/lessons: # where launcher finds them, as if it were installe
 
 # Launcher and hivetop with one more system: only the files that read the list of systems are compiled again.
 MOCK_OBJECTS := $(addprefix $(OBJ)/mock/,tests/mock_system/system.o hive/common/systems/systems.o hive/common/client/cluster_file.o)
-$(OBJ)/mock/%.o: %.c Makefile
-	@mkdir -p $(@D)
+$(OBJ)/mock/%.o: %.c $(SETTINGS)
+	@$(PREPARE)
 	$(call show,CC,$<)$(COMPILE) -iquote tests/mock_system -MMD -MP -c -o $@ $<
 
 $(BUILD)/mock/hivetop $(BUILD)/mock/launcher: $(BUILD)/mock/%: $(OBJ)/%/main.o $(MOCK_OBJECTS) $(BUILD)/lib/%.a $(SYSTEMS) $(COMMON)

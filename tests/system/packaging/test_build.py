@@ -35,7 +35,35 @@ def test_flags_of_the_caller_are_added():
     source, target = "hive/common/base/buffer.c", os.path.relpath(os.path.join(BUILD, "obj/hive/common/base/buffer.o"), ROOT)
     command = make("-n", "-W", source, "V=1", "CPPFLAGS=-DEXTRA", "CFLAGS=-O1", target)
     assert "-Iinclude" in command and "-std=c17" in command, "the project's own flags are still there"
-    assert "-DEXTRA" in command and command.index("-O2") < command.index("-O1")
+    assert "-DEXTRA" in command and command.index("-O2") < command.rindex("-O1")
+
+
+def test_new_flags_compile_again_and_nothing_else_does(tmp_path, monkeypatch):
+    for name in ("CPPFLAGS", "CFLAGS", "LDFLAGS", "LDLIBS"):
+        monkeypatch.delenv(name, raising=False)
+    library = tmp_path / "lib/common.a"
+    first, second = sources = ["hive/common/base/buffer.c", "hive/common/base/error.c"]
+
+    def compiled(*arguments, **environment):
+        shown = make(f"BUILD={tmp_path}", f"COMMON_SOURCES={first} {second}", str(library), *arguments, **environment)
+        return sorted(re.findall(r"CC +(\S+)", shown))
+
+    def has_variables():
+        shown = subprocess.run(["readelf", "--debug-dump=info", library], capture_output=True, text=True, check=True)
+        return "DW_TAG_formal_parameter" in shown.stdout
+
+    assert compiled() == sources and not has_variables()
+    assert compiled() == []
+    assert compiled("CFLAGS=-g") == sources and has_variables()
+    assert compiled("CFLAGS=-g") == compiled(CFLAGS="-g") == compiled() == []
+    assert compiled("CFLAGS=-O1", "install-path") == [] and has_variables()
+
+    assert compiled("-W", first) == [first]
+    assert first in compiled("CFLAGS=-g"), "a file has kept the flags of the plain make"
+
+    quoted = """CPPFLAGS=-DEXTRA='"a  b"'"""
+    assert compiled(quoted) == sources and not has_variables()
+    assert compiled(quoted) == []
 
 
 def test_a_file_is_one_short_line():
