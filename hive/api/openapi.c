@@ -406,7 +406,9 @@ static void add_components(cJSON *components)
     add_schemas(schemas);
     for (const struct api_parameter *row = api_parameters; row->name; row++) {
         cJSON *parameter = add_object(parameters, row->name);
-        add_text(parameter, "name", row->name);
+        char name[TYPE_BYTES];
+        snprintf(name, sizeof name, "%.*s", (int)strcspn(row->name, "."), row->name);
+        add_text(parameter, "name", name);
         add_text(parameter, "in", row->place);
         add_text(parameter, "description", row->text);
         cJSON_AddItemToObject(parameter, "schema", schema_of(row->type));

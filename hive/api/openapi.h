@@ -36,6 +36,7 @@ struct api_meaning {
 
 /* A parameter that is not part of the path. */
 struct api_parameter {
+    /* If two parameters have the same name, a suffix after a dot tells them apart. Clients do not send it. */
     const char *name;
     /* "query" or "header". */
     const char *place;

@@ -19,6 +19,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(
 
 import http2  # noqa: E402
 import releases  # noqa: E402
+import strict_json  # noqa: E402
 import timings  # noqa: E402
 from cluster import HIVE, SLOWNESS, Cluster  # noqa: E402
 from launched import CALM_ELECTION, ELECTION, Local, State  # noqa: E402
@@ -39,6 +40,7 @@ _numbers = itertools.count(1)
 
 
 def pytest_configure(config):
+    strict_json.install()
     if os.environ.pop("HIVE_BUILD_RELEASES", None):  # see tests/run
         releases.build_all()  # beside other tests, that can take longer than one test may
     os.environ.setdefault("HIVE_TLS_CA", "")  # whatever cluster this machine has joined

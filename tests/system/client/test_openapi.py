@@ -8,6 +8,7 @@ import re
 import subprocess
 
 import jsonschema
+import pytest
 from cluster import BUILD, HIVE, ROOT, TOKEN, Cluster, await_, free_port
 from needs import need, path_of
 from projects import Project, packed
@@ -131,6 +132,11 @@ def test_the_document_is_valid():
     validator = path_of("openapi-spec-validator")
     result = subprocess.run([validator, "-"], input=json.dumps(DESCRIPTION), capture_output=True, text=True, check=False)
     assert result.returncode == 0, result.stdout + result.stderr
+
+def test_a_key_that_is_there_twice_fails_every_test():
+    with pytest.raises(AssertionError, match="twice: .'to'."):
+        json.loads('[{"parameters": {"to": 1, "from": 2, "to": 3}}]')
+
 
 def test_every_name_is_explained_and_every_reference_leads_somewhere():
     printed = subprocess.run([HIVE, "--generate-openapi"], capture_output=True, text=True, check=True)
