@@ -107,13 +107,6 @@ void advance_links(struct operation *operation, int64_t now_ms)
 {
     const struct hive_cluster_file *cluster_file = operation->nodes->cluster_file;
     (void)now_ms;
-    if (operation->request->verb == CONTROL_LINK && !cluster_file->can_fault) {
-        answer_problem(
-            operation, 409, "faults-disabled",
-            "the nodes of cluster %s were started with --no-faults: restart it without that option",
-            cluster_file->name);
-        return;
-    }
     struct ends ends = {.from = hive_calloc(cluster_file->node_count, sizeof *ends.from),
                         .to = hive_calloc(cluster_file->node_count, sizeof *ends.to)};
     if (find_ends(operation, &ends)) {
@@ -134,13 +127,6 @@ void advance_slow(struct operation *operation, int64_t now_ms)
     const struct hive_cluster_file *cluster_file = operation->nodes->cluster_file;
     const struct control_request *request = operation->request;
     (void)now_ms;
-    if (!cluster_file->can_fault) {
-        answer_problem(
-            operation, 409, "faults-disabled",
-            "the nodes of cluster %s were started with --no-faults: restart it without that option",
-            cluster_file->name);
-        return;
-    }
     for (size_t i = 0; i < cluster_file->node_count; i++)
         if (cluster_file->nodes[i].role == HIVE_ROLE_QUEEN)
             add_name(operation, cluster_file->nodes[i].name);

@@ -148,6 +148,7 @@ static void advance(struct operation *operation, int64_t now_ms)
         return;
     operation->due_ms = INT64_MAX;
     bool has_begun = operation->phase != PHASE_NEW || operation->name_count; /* a retry has its node */
+    bool needs_faults = operation->request->verb == CONTROL_LINK || operation->request->verb == CONTROL_SLOW;
     const char *obstacle = hive_system_lack(nodes->sys, needed_features(operation->request));
     if (obstacle) {
         answer_problem(operation, 409, "conflict", "this does not work with %s: %s", nodes->sys->title,
@@ -160,6 +161,11 @@ static void advance(struct operation *operation, int64_t now_ms)
         answer_problem(operation, 503, "expired", "the launcher was suspended or busy: try again");
     } else if (nodes->is_ending) {
         answer_stopping(operation);
+    } else if (needs_faults && !nodes->cluster_file->can_fault) {
+        answer_problem(
+            operation, 409, "faults-disabled",
+            "the nodes of cluster %s were started with --no-faults: restart it without that option",
+            nodes->cluster_file->name);
     } else if (operation->phase == PHASE_NEW && must_wait(operation)) {
         await_turn(operation, now_ms);
     } else if (operation->phase == PHASE_NEW && needs_status(operation->request)) {

@@ -251,27 +251,31 @@ static void append_common(const struct lesson_cluster *cluster, const char *path
     }
 }
 
-static struct hive_target target_of(struct lesson_cluster *cluster)
+/* Sends the call for the key to the lesson's cluster, and sets its path and timeout. The caller finishes
+ * `answer`. */
+static enum hive_exit call_for_key(struct lesson_cluster *cluster, const char *key, struct hive_call call,
+                                   struct hive_answer *answer)
 {
     struct hive_target target = {0};
+    struct hive_buffer path = {0};
     hive_target_find(&(struct hive_strings){0}, cluster->name, &target, NULL);
-    return target;
+    hive_buffer_append_text(&path, "/kv/");
+    hive_path_append(&path, key);
+    call.path = path.data;
+    call.timeout_ms = CALL_MS;
+    enum hive_exit status = hive_call(&target, &call, answer, NULL);
+    hive_buffer_finish(&path);
+    hive_target_finish(&target);
+    return status;
 }
 
 static void append_from_cluster(struct lesson_cluster *cluster, const char *key, struct hive_buffer *value)
 {
-    struct hive_target target = target_of(cluster);
-    struct hive_buffer path = {0};
     struct hive_answer answer = {0};
-    hive_buffer_append_text(&path, "/kv/");
-    hive_path_append(&path, key);
-    const struct hive_call call = {
-        .method = "GET", .path = path.data, .timeout_ms = CALL_MS, .is_idempotent = true};
-    if (hive_call(&target, &call, &answer, NULL) == HIVE_EXIT_OK)
+    const struct hive_call call = {.method = "GET", .is_idempotent = true};
+    if (call_for_key(cluster, key, call, &answer) == HIVE_EXIT_OK)
         hive_buffer_append(value, answer.body.data, answer.body.size);
     hive_answer_finish(&answer);
-    hive_buffer_finish(&path);
-    hive_target_finish(&target);
 }
 
 /* The key with which requests to this node are signed. */
@@ -491,22 +495,12 @@ static int put_at(struct lesson_cluster *cluster, const struct hive_cluster_file
 
 static int put_through_cluster(struct lesson_cluster *cluster, const char *key, const char *value)
 {
-    struct hive_target target = target_of(cluster);
-    struct hive_buffer path = {0};
     struct hive_answer answer = {0};
-    hive_buffer_append_text(&path, "/kv/");
-    hive_path_append(&path, key);
-    const struct hive_call call = {.method = "PUT",
-                                   .path = path.data,
-                                   .body = value,
-                                   .body_bytes = strlen(value),
-                                   .timeout_ms = CALL_MS,
-                                   .is_keyed = true};
-    hive_call(&target, &call, &answer, NULL);
+    const struct hive_call call = {
+        .method = "PUT", .body = value, .body_bytes = strlen(value), .is_keyed = true};
+    call_for_key(cluster, key, call, &answer);
     int status = answer.status;
     hive_answer_finish(&answer);
-    hive_buffer_finish(&path);
-    hive_target_finish(&target);
     return status;
 }
 

@@ -10,7 +10,6 @@
 #include <unistd.h>
 
 #include "cluster/environment.h"
-#include "hive/memory.h"
 #include "options/words.h"
 #include "process/children.h"
 

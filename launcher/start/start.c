@@ -16,7 +16,6 @@
 #include "daemon/event_loop.h"
 #include "hive/clock.h"
 #include "hive/file.h"
-#include "hive/memory.h"
 #include "hive/terminal.h"
 #include "process/children.h"
 #include "process/console.h"

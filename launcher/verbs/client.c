@@ -18,8 +18,6 @@
 #include "hive/clock.h"
 #include "hive/cluster_file.h"
 #include "hive/error.h"
-#include "hive/limits.h"
-#include "hive/memory.h"
 #include "systems/client_op.h"
 #include "verbs/verbs.h"
 

@@ -8,7 +8,6 @@
 #include <unistd.h>
 
 #include "hive/clock.h"
-#include "hive/memory.h"
 
 #define RETRY_MS   5
 #define KILL_MS    3000 /* a process of another user cannot be killed */

@@ -8,7 +8,6 @@
 #include <time.h>
 
 #include "base/timezone.h"
-#include "hive/memory.h"
 
 #define BLANKS " \t"
 

@@ -13,7 +13,6 @@
 #include <unistd.h>
 
 #include "base/kernel.h"
-#include "hive/memory.h"
 
 void hive_process_begin(void)
 {

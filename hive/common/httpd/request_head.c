@@ -20,7 +20,6 @@
 #include <strings.h>
 #include <unistd.h>
 
-#include "hive/memory.h"
 #include "httpd/request.h"
 
 /* True if this is a valid method or header name. */

@@ -5,7 +5,6 @@
 
 #include "hive/certificate.h"
 #include "hive/file.h"
-#include "hive/memory.h"
 
 int identity_load(const char *path, char **text, struct hive_error *error)
 {

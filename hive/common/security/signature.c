@@ -9,7 +9,6 @@
 
 #include "hive/buffer.h"
 #include "hive/encoding.h"
-#include "hive/memory.h"
 #include "hive/random.h"
 #include "security/seal.h"
 

@@ -12,7 +12,6 @@
 #include "hive/certificate.h"
 #include "hive/clock.h"
 #include "hive/file.h"
-#include "hive/limits.h"
 #include "hive/memory.h"
 #include "hive/terminal.h"
 #include "security/tls.h"
