@@ -236,7 +236,7 @@ static void await_process(struct operation *operation, size_t i, int64_t now_ms)
 static void take_change(void *context, enum hive_exit status, const char *text)
 {
     struct operation *operation = context;
-    if (operation->change.kind == HIVE_CHANGE_TRANSFER) {
+    if (operation->change.kind != HIVE_CHANGE_REMOVE) {
         operation->phase = PHASE_NEW;
         return;
     }
@@ -365,14 +365,44 @@ void advance_remove(struct operation *operation, int64_t now_ms)
 
 /* ---- wipe ---- */
 
+/* Returns true unless the cluster needs a login to admit the wiped member again, which would then stay down.
+ * To find that out, the first call asks to promote a member that does not exist, which changes nothing, and
+ * returns false. After the answer, the operation begins again. */
+static bool check_admission(struct operation *operation)
+{
+    struct nodes *nodes = operation->nodes;
+    struct hive_change *change = &operation->change;
+    const struct survey_node *leader = survey_leader(&operation->status);
+    if (change->needs_login) {
+        answer_problem(operation, 409, "conflict",
+                       "%s could not rejoin, so it was not wiped: changing the members needs a login, and "
+                       "the launcher cannot log in",
+                       operation->names[0]);
+        return false;
+    }
+    if (change->done || !nodes->sys->change || !operation->status.count)
+        return true;
+    *change = (struct hive_change){.kind = HIVE_CHANGE_PROMOTE,
+                                   .id = "1",
+                                   .timeout_ms = ELECTION_MS,
+                                   .done = take_change,
+                                   .context = operation};
+    memcpy(change->at, (leader ? leader : operation->status.nodes[0])->address, sizeof change->at);
+    nodes->sys->change(&nodes->session, change);
+    operation->phase = PHASE_REMOVING;
+    return false;
+}
+
 void advance_wipe(struct operation *operation, int64_t now_ms)
 {
     size_t i;
-    if (!find_target(operation, &i) || !check_node(operation, i))
+    if (operation->phase == PHASE_REMOVING || !find_target(operation, &i) || !check_node(operation, i))
         return;
     const struct hive_cluster_file_node *file_node = &operation->nodes->cluster_file->nodes[i];
     struct node *node = operation->nodes->items[i];
     if (file_node->role == HIVE_ROLE_QUEEN && !check_quorum(operation, file_node->name, now_ms))
+        return;
+    if (operation->nodes->cluster_file->node_count > 1 && !check_admission(operation))
         return;
     node->must_wipe = true;
     node->plan.wanted = RUN_RUNNING;

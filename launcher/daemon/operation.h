@@ -21,7 +21,7 @@
 enum phase {
     PHASE_NEW,
     PHASE_QUERYING, /* the status of the queens */
-    PHASE_REMOVING, /* the leader removes the queen from the members */
+    PHASE_REMOVING, /* the leader removes the queen from the members, or shows whether it would */
     PHASE_ENDING,   /* the process of a removed node */
     PHASE_WAITING,  /* everything was started; the answer waits for the outcome */
     PHASE_DONE,

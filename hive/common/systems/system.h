@@ -85,7 +85,9 @@ struct hive_change {
     /* `status` is as of hive_call. `text` is the reason of a failure, or the result. */
     void (*done)(void *context, enum hive_exit status, const char *text);
     void *context;
-    struct hive_session *session; /* set by the system */
+    /* Set by the system: the session, and whether the change was refused for lack of a login. */
+    struct hive_session *session;
+    bool needs_login;
 };
 
 /* Fills in both members. */

@@ -30,7 +30,7 @@ CASES = {
     "frozen": ({"frozen": {3}}, [], "members 2/3.*AT RISK.*m3 does not answer"),
     "replies are lost": ({"matches": {1: 9, 2: 9, 3: 7}}, [], "members 2/3.*AT RISK.*m3: does not keep up"),
     "tunnel": ({"leader": 2, "frozen": {1, 3}}, [], "members 1/3.*UNKNOWN"),
-    "learner": ({"learners": {2}}, [], "UNKNOWN +cannot list the members: a learner.*--connect"),
+    "learner": ({"learners": {2}}, [], "UNKNOWN +cannot list the members: a learner.*name a voter"),
     "quota": ({"size": 900000}, [], "DEGRADED.*nearly full.*defrag"),
 }
 

@@ -41,6 +41,28 @@ def insist(state, *words):
     await_(lambda: state.run(*words).returncode == 0, f"launcher {words}")
 
 
+def turn_logins_on(state):
+    etcdctl(state, "user", "add", "root:secret")
+    etcdctl(state, "user", "grant-role", "root", "root")
+    etcdctl(state, "auth", "enable")
+
+
+@needs_etcd
+@pytest.mark.slow
+def test_with_logins_a_wipe_is_refused_before_the_member_is_stopped(state):
+    start(state, 3)
+    turn_logins_on(state)
+    before = state.node("e2")
+    for options in (), ("--force",):
+        await_(lambda options=options: "needs a login" in state.order("wipe", "e2", *options, status=6), "the refusal")
+        assert state.node("e2")["pid"] == before["pid"] and not state.node("e2").get("wiping")
+
+    etcdctl(state, "--user", "root:secret", "auth", "disable")
+    members = voters(state)
+    insist(state, "wipe", "e2")
+    await_(lambda: voters(state).get("e2") not in (None, members["e2"]), "e2 is a new member")
+
+
 @needs_etcd
 @pytest.mark.slow
 def test_members_are_added_wiped_and_removed(state):

@@ -226,7 +226,7 @@ static void take_login(const struct etcd_reply *reply, void *context)
         state->authorization = hive_format("Authorization: %.*s", (int)strcspn(token, "\r\n"), token);
         state->logins++;
     } else if (reply->code == ETCD_INVALID_ARGUMENT) {
-        hive_error_set(&error, -EPERM, "the login has failed: check --user and the password");
+        hive_error_set(&error, -EPERM, "the login has failed: check the user and the password");
         state->rejection = error;
     } else {
         hive_error_set(&error, -EPERM, "the login has failed: %s", reply->message);
@@ -304,10 +304,10 @@ static void repeat_as_user(struct call *call)
     struct etcd_endpoint *trusted = find_trusted(call);
     struct etcd_reply refusal = {.code = ETCD_UNAUTHENTICATED, .message = state->rejection.message};
     if (!call->job.session->access.user)
-        refusal.message = "a login is needed: add --user NAME";
+        refusal.message = "a login is needed: only 'hivetop --user NAME' can log in";
     else if (!trusted)
         refusal.message =
-            "a login is needed: without verified TLS, only the addresses of --connect get the password";
+            "a login is needed: without verified TLS, only the addresses that you name get the password";
     if (!trusted || refusal.message[0]) {
         end_call(call, &refusal);
         return;

@@ -37,7 +37,7 @@ static void set_fact(struct fact *fact, const struct etcd_reply *reply)
         return;
     fact->state = reply->lacks_login ? FACT_UNKNOWN : FACT_REFUSED;
     snprintf(fact->reason, sizeof fact->reason, "%.100s%s", reply->message,
-             reply->code == ETCD_PERMISSION_DENIED ? "; use a --user with the role root" : "");
+             reply->code == ETCD_PERMISSION_DENIED ? "; name a user with the role root" : "");
 }
 
 /* Repeats a request with a login, unless that is bound to fail. */

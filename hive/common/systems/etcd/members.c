@@ -19,6 +19,7 @@ static void take_outcome(const struct etcd_reply *reply, void *context)
 {
     struct hive_change *change = context;
     bool is_refused = reply->code > 0 && reply->code != ETCD_UNAVAILABLE;
+    change->needs_login = reply->code == ETCD_UNAUTHENTICATED;
     change->done(change->context,
                  !reply->code      ? HIVE_EXIT_OK
                  : is_refused      ? HIVE_EXIT_FAILED
@@ -79,6 +80,7 @@ static void take_list(const struct etcd_reply *reply, void *context)
     const cJSON *member;
     uint64_t id = strtoull(change->id, NULL, 16);
     if (reply->code) {
+        change->needs_login = reply->code == ETCD_UNAUTHENTICATED;
         change->done(change->context, HIVE_EXIT_UNAVAILABLE, reply->message);
         return;
     }

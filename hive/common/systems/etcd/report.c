@@ -192,8 +192,7 @@ static void add_members_fact(const struct report *report)
     if (report->lister)
         fact = (struct fact){.age_ms = hive_clock_monotonic_ms() - report->lister->listed_ms};
     else if (is_learner(report))
-        fact =
-            (struct fact){FACT_REFUSED, .reason = "a learner does not list them; add a voter to --connect"};
+        fact = (struct fact){FACT_REFUSED, .reason = "a learner does not list them; name a voter, too"};
     else if (fact.state == FACT_OBSERVED)
         fact = (struct fact){FACT_UNKNOWN, .reason = "they are changing"};
     add_fact(report, "members", &fact);
