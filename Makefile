@@ -102,7 +102,7 @@ FUZZERS  := $(patsubst tests/fuzz/%.c,$(BUILD)/fuzzers/%,$(FUZZ_SOURCES))
 BENCHES  := $(patsubst tests/bench/%.c,$(BUILD)/bench/%,$(BENCH_SOURCES))
 
 .DEFAULT_GOAL := all
-.PHONY: all programs libraries units benches help run test test-all test-changed tested test-units test-debian test-platforms test-asan test-tsan check sim sim-services mutants fuzz fuzzers bench lint format docs install \
+.PHONY: all programs libraries units benches help run test test-all test-changed tested test-units test-debian test-platforms test-asan test-tsan check sim sim-services stories mutants fuzz fuzzers bench lint format docs install \
         install-path install-target install-programs install-manual install-library static dist deb uninstall deps test-deps renew-packages clean
 .DELETE_ON_ERROR:
 .SECONDARY:
@@ -340,6 +340,12 @@ sim: $(SIM) ## Simulate whole clusters: RUNS=10000 runs, or one with its trace: 
 
 sim-services: $(SERVICES_SIM) ## Simulate services under updates and faults: RUNS=10000, or SEED=42 [SCENARIO=silent-end]
 	@$(SERVICES_SIM) $(if $(SEED),--seed $(SEED),--runs $(RUNS)) $(SCENARIO:%=--scenario %)
+
+COUNT ?= 100
+stories: test-deps ## Play COUNT=100 random stories of a user with a database [SEED=1] [RELEASE=1.4.0] [TEST_JOBS=4]
+	@$(MAKE) --no-print-directory programs
+	@$(WITH_PACKAGES) $(PYTHON) tests/stories/run --programs $(BIN) --count $(COUNT) $(SEED:%=--seed %) $(RELEASE:%=--release %) \
+	  $(TEST_JOBS:%=--jobs %) $(STORY_OPTIONS)
 
 mutants: test-deps ## Seed a bug at a time into the core, and show which test finds it
 	@$(WITH_PACKAGES) $(PYTHON) tests/mutants/run

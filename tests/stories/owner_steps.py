@@ -1,0 +1,125 @@
+"""Steps in which the database is stopped, or another owner has data of its name."""
+
+import json
+
+from shell import Wrong
+from step import in_application, step
+from user import ALONE, BLOG, READ_ROWS
+
+MOST_ADVICE = 20  # more commands than a story has copies
+
+
+def has_no_blog(known):
+    """A service of no application cannot run beside an application's service of the same name."""
+    return known.blog_rows is None
+
+
+@step()
+def stop_and_start(user):
+    user.stop()
+    user.start(user.known.owner)
+
+
+@step(has_no_blog, weight=5)
+def change_owner(user):
+    """The database moves into the application, or out of it."""
+    user.stop()
+    user.start(ALONE if user.known.owner else user.known.application)
+
+
+@step(has_no_blog)
+def change_owner_and_return(user):
+    """The user returns to the first owner without having written a row."""
+    change_owner(user)
+    user.check_services()
+    change_owner(user)
+
+
+def hand_over_data(user, old, new):
+    for name in ("db.1", "queue.1"):
+        user.locate(old, name)
+        user.shell.run(f"hive data adopt {new}/{name} $drone $directory")
+
+
+@step(in_application, weight=2)
+def rename(user):
+    """The application gets a new name, as the manual describes."""
+    new = f"shop{user.new_number()}"
+    user.stop()
+    hand_over_data(user, user.known.owner, new)
+    user.start(new)
+
+
+@step(in_application)
+def rename_and_forget_data(user):
+    """The application gets a new name without its data. The apply names that data, so the user hands it over afterwards."""
+    old, new = user.known.owner, f"shop{user.new_number()}"
+    user.stop()
+    result = user.start(new)
+    if f"{old}/db.1" not in result.said:
+        raise Wrong("silent", f"the apply does not mention {old}/db.1:\n{result.said}")
+    user.stop()
+    hand_over_data(user, old, new)
+    user.start(new)
+
+
+@step()
+def look(user):
+    """A job reads the rows while the database is stopped."""
+    user.stop()
+    rows = user.run_on_data(ALONE, f"hive run -w --job --name db --data -- sh -c '{READ_ROWS}'").values("row")
+    if rows != user.known.rows:
+        raise Wrong("rows", f"the job reads the rows {rows} instead of {user.known.rows}")
+    user.start(user.known.owner)
+
+
+@step()
+def look_twice(user):
+    look(user)
+    user.write_row()
+    look(user)
+
+
+@step(lambda known: known.owner and has_no_blog(known) and ALONE not in known.left_at)
+def try_out(user):
+    """While the application is down, the user tries a service of the same name, writes to it, and deletes its data."""
+    application = user.known.owner
+    user.stop()
+    user.start(ALONE)
+    user.append_row(ALONE)
+    user.shell.run(f"hive stop --wait {user.service()} && hive data delete /db.1")
+    user.start(application)
+
+
+@step(lambda known: known.owner and has_no_blog(known))
+def add_application(user):
+    """A second application starts a db of its own, which begins empty."""
+    content = {"name": BLOG, "services": {"db": {"command": "sleep 9999", "data": True, "environment": ["HIVE_STORY"]}}}
+    user.shell.run(f"echo '{json.dumps(content)}' >blog.yaml")
+    user.known.blog_rows = []
+    user.run_on_data(BLOG, "hive apply blog.yaml --wait")
+    user.check_services()
+    user.known.blog_rows.append(user.append_row(BLOG))
+
+
+@step(lambda known: not has_no_blog(known), weight=3)
+def remove_application(user):
+    user.shell.run(f"hive down blog.yaml && hive data delete {BLOG}/db.1")
+    user.known.blog_rows = None
+
+
+@step(weight=2)
+def follow_advice(user):
+    """The user pastes each command for removing a copy that 'hive data' prints, until it has no more advice."""
+    for _ in range(MOST_ADVICE):
+        listing = user.shell.attempt("hive data").require_success()
+        removals = listing.offers("discard", "delete")
+        if not removals:
+            break
+        result = user.shell.paste(listing, removals[0])
+        if result.status and result.offers("discard", "delete"):
+            user.questions += 1
+            result = user.shell.paste(result, result.offers("discard", "delete")[0])
+        result.require_success()
+    if listing.offers(r"\w+"):
+        raise Wrong("advice", f"the advice has no end:\n{listing.said}")

@@ -1,0 +1,95 @@
+"""Draws a story, plays it, and shortens one that ends wrong."""
+
+import contextlib
+import dataclasses
+import random
+
+import backup_steps  # noqa: F401 (these modules fill STEPS)
+import deploy_steps  # noqa: F401
+import machine_steps  # noqa: F401
+import owner_steps  # noqa: F401
+from processes import free_ports, releasing_ports
+from shell import Shell, Wrong
+from step import STEPS
+from user import ALONE, User
+
+BEGINNINGS = {"alone": ALONE, "shop": "shop"}  # the first word of a story, and the first owner of its database
+
+
+@dataclasses.dataclass
+class Ending:
+    words: list  # the beginning, and the steps that were taken
+    questions: int
+    script: str
+    kind: str = "right"  # or that of the Wrong
+    text: str = ""
+
+    def fault(self):
+        """Returns what two endings share if they probably show the same fault."""
+        return self.kind, self.words[-1]
+
+
+def draw(seed, without):
+    """Yields the beginning of a story, and then steps without end."""
+    dice = random.Random(seed)
+    names = sorted(set(STEPS) - set(without))
+    yield dice.choice(sorted(BEGINNINGS))
+    while True:
+        yield from dice.choices(names, [STEPS[name].weight for name in names], k=100)
+
+
+def take(user, word):
+    """Takes a step, judges the result, and writes a row, so that each state of the database differs from all earlier ones."""
+    user.shell.comment(f"---- {word}")
+    if word in BEGINNINGS:
+        user.shell.run(user.launch_command())
+        user.start(BEGINNINGS[word])
+    else:
+        STEPS[word].take(user)
+    user.check_services()
+    user.write_row()
+    user.check_health()
+
+
+def describe_cluster(shell):
+    with contextlib.suppress(Wrong):
+        return shell.peek("hive data --timeout 2s; hive tasks --timeout 2s").said
+    return ""
+
+
+def play(programs, words, length):
+    """Plays the beginning and up to `length` steps on a new cluster. A step that is not possible at its turn is left out."""
+    with releasing_ports(), contextlib.closing(Shell(programs)) as shell:
+        user = User(shell, free_ports(3 + length))  # each step adds one drone at most
+        taken = []
+        try:
+            for word in words:
+                if len(taken) > length:
+                    break
+                if word in BEGINNINGS or STEPS[word].is_possible(user.known):
+                    taken.append(word)
+                    take(user, word)
+        except Wrong as wrong:
+            shell.comment(f"WRONG: {wrong}\n\n{describe_cluster(shell)}")
+            return Ending(taken, user.questions, shell.script(), wrong.kind, str(wrong))
+        return Ending(taken, user.questions, shell.script())
+
+
+def play_seed(programs, seed, length, without):
+    return play(programs, draw(seed, without), length)
+
+
+def shorten(programs, ending):
+    """Leaves out runs of steps, first long ones and then single ones, as long as the story ends with the same fault."""
+    size = len(ending.words) - 2
+    while size > 0:
+        first = 1
+        while first + size < len(ending.words):
+            words = ending.words[:first] + ending.words[first + size:]
+            shorter = play(programs, words, len(words))
+            if shorter.fault() == ending.fault():
+                ending = shorter
+            else:
+                first += size
+        size //= 2
+    return ending
