@@ -124,12 +124,16 @@ void handle_hold_data(struct hive_request *request, void *context)
     const struct scheduler *scheduler = controller_scheduler(node->controller);
     const char *target = hive_request_query(request, "to");
     struct fsm_data_owner owner;
+    char key[FSM_FULL_NAME_BYTES];
     if (scheduler && target && !drone_health_find(scheduler->health, target)) {
         hive_request_reply_problem(request, 404, "not-found", "the target of the move is lost");
         return;
     }
-    if (scheduler && fsm_data_resolve(scheduler->fsm, command.key, &owner) == 1)
+    if (scheduler && fsm_data_resolve(scheduler->fsm, command.key, &owner) == 1) {
         controller_data_held(node->controller, fsm_data_find(scheduler->fsm, &owner), target, has_advanced);
+        fsm_data_key(scheduler->fsm, &owner, key); /* the log does not resolve the name of a renamed heir */
+        command.key = fsm_bytes_of(key);
+    }
     queen_propose(node->queen, &command, on_changed, request);
 }
 

@@ -86,7 +86,7 @@ static bool get_named(const struct fsm *fsm, const struct fsm_command *command, 
                       struct fsm_result *result)
 {
     *data = (struct fsm_data){0};
-    unsigned owners = fsm_data_resolve(fsm, command->key, &data->owner);
+    unsigned owners = data_resolve_in_command(fsm, command->key, &data->owner);
     const struct fsm_data *found = owners == 1 ? fsm_data_find(fsm, &data->owner) : NULL;
     if (found) {
         *data = *found;
@@ -133,8 +133,7 @@ static struct task_row *find_program(const struct fsm *fsm, const struct fsm_dat
     return row && fsm_task_is_on_drone(&row->task) ? row : NULL;
 }
 
-/* True if a task has the data, or an instance will have it once it is replaced. */
-static bool is_in_use(const struct fsm *fsm, const struct fsm_data *data)
+bool fsm_data_is_in_use(const struct fsm *fsm, const struct fsm_data *data)
 {
     struct fsm_task task, service;
     return find_user(fsm, &data->owner) ||
@@ -160,7 +159,7 @@ void data_delete(struct fsm *fsm, uint64_t index, const struct fsm_command *comm
     (void)index;
     if (!get_named(fsm, command, &data, result) || data.is_deleting)
         return;
-    if (is_in_use(fsm, &data) || (fsm->format >= 5 && fsm_data_is_held(&data, command->time_ms))) {
+    if (fsm_data_is_in_use(fsm, &data) || (fsm->format >= 5 && fsm_data_is_held(&data, command->time_ms))) {
         result->status = FSM_CONFLICT;
         return;
     }
@@ -263,8 +262,8 @@ void data_hold(struct fsm *fsm, uint64_t index, const struct fsm_command *comman
 /* A user has chosen another copy. That also decides between this data and the copy of an idle heir. */
 static void record_replacement(const struct fsm *fsm, struct fsm_data *data, bool is_seen)
 {
-    const struct fsm_data *heir = fsm_data_heir(fsm, data);
-    if (!heir || !is_in_use(fsm, heir))
+    const struct fsm_data *heir = data_recorded_heir(fsm, data);
+    if (!heir || !fsm_data_is_in_use(fsm, heir))
         data->bequeathed_index = 0;
     data->replaced_below = data->issued;
     if (!is_seen)
@@ -285,7 +284,7 @@ void data_adopt(struct fsm *fsm, uint64_t index, const struct fsm_command *comma
     const struct fsm_data *there = fsm_data_at(fsm, data.store, data.directory);
     const struct fsm_data *other = there == old ? NULL : there;
     if (!is_as_expected(&data, command) || (program && command->condition == FSM_IF_INDEX) ||
-        (other && (other->is_deleting || is_in_use(fsm, other))))
+        (other && (other->is_deleting || fsm_data_is_in_use(fsm, other))))
         result->status = FSM_CONFLICT;
     else if (!data_has_room(fsm, &owner))
         result->status = FSM_FULL;

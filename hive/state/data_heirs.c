@@ -48,27 +48,49 @@ static bool is_declined(const struct fsm_data *data, const struct fsm_data *give
     return given_up->created_index ? data->issued < given_up->created_index : data->task != 0;
 }
 
+/* Returns the first row with the name of `owner`, whatever its application is, or the next such row after
+ * `row`. Returns NULL after the last one. */
+static const struct fsm_data *next_namesake(const struct fsm *fsm, const struct fsm_data_owner *owner,
+                                            const struct fsm_data *row)
+{
+    const struct fsm_data_owner least = fsm_data_owner_parse(fsm_bytes_of(owner->name));
+    row = row ? data_row_next(row) : data_row_from(fsm, &least);
+    return row && strcmp(row->owner.name, least.name) == 0 ? row : NULL;
+}
+
+const struct fsm_data *data_recorded_heir(const struct fsm *fsm, const struct fsm_data *data)
+{
+    const struct fsm_data *row = NULL;
+    while (data->bequeathed_index && (row = next_namesake(fsm, &data->owner, row)))
+        if (row->inherited_index == data->bequeathed_index)
+            return row;
+    return NULL;
+}
+
+/* Returns true if `row` may have taken over the copy that was made of `original`: it did not exist yet at
+ * that time, and has adopted files since. */
+static bool may_have_taken_copy(const struct fsm_data *row, const struct fsm_data *original)
+{
+    bool existed_before = row->created_index && row->created_index < original->bequeathed_index;
+    return row != original && !existed_before && row->replaced_below > original->bequeathed_index;
+}
+
 const struct fsm_data *fsm_data_heir(const struct fsm *fsm, const struct fsm_data *data)
 {
-    if (!data->bequeathed_index)
-        return NULL;
-    const struct fsm_data_owner least = fsm_data_owner_parse(fsm_bytes_of(data->owner.name));
-    for (const struct fsm_data *heir = data_row_from(fsm, &least);
-         heir && strcmp(heir->owner.name, least.name) == 0; heir = data_row_next(heir))
-        if (heir->inherited_index == data->bequeathed_index)
-            return heir;
-    return NULL;
+    const struct fsm_data *heir = data_recorded_heir(fsm, data), *row = NULL;
+    while (!heir && data->bequeathed_index && (row = next_namesake(fsm, &data->owner, row)))
+        if (may_have_taken_copy(row, data))
+            heir = row;
+    return heir;
 }
 
 struct fsm_inheritance fsm_data_inheritance(const struct fsm *fsm, const struct fsm_data_owner *heir)
 {
     struct fsm_inheritance found = {.is_ambiguous = fsm->format < 7};
     const struct fsm_data *own = data_row_of(fsm, heir);
-    const struct fsm_data_owner least = fsm_data_owner_parse(fsm_bytes_of(heir->name));
     if (own && own->phase != FSM_DATA_IS_GIVEN_UP)
         return found;
-    for (const struct fsm_data *data = data_row_from(fsm, &least);
-         data && strcmp(data->owner.name, heir->name) == 0; data = data_row_next(data)) {
+    for (const struct fsm_data *data = NULL; (data = next_namesake(fsm, heir, data));) {
         bool is_between_applications = *heir->application && *data->owner.application;
         if (data->phase == FSM_DATA_IS_GIVEN_UP || fsm_data_heir(fsm, data)) {
             found.is_ambiguous |= is_between_applications && !own; /* the data may have come from there */

@@ -17,6 +17,13 @@ const struct fsm_data *data_row_of(const struct fsm *fsm, const struct fsm_data_
 const struct fsm_data *data_row_from(const struct fsm *fsm, const struct fsm_data_owner *owner);
 const struct fsm_data *data_row_next(const struct fsm_data *data);
 
+/* ---- data_heirs.c and names.c ---- */
+
+/* These two are fsm_data_heir and fsm_data_resolve as commands of the log see them: they do not follow a copy
+ * that another owner has adopted. All releases must apply a command alike, so these rules cannot change. */
+const struct fsm_data *data_recorded_heir(const struct fsm *fsm, const struct fsm_data *data);
+unsigned data_resolve_in_command(const struct fsm *fsm, struct fsm_bytes word, struct fsm_data_owner *owner);
+
 /* ---- data_doubts.c ---- */
 
 /* At a restore: all drones that are registered. */

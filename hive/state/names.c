@@ -82,9 +82,13 @@ struct fsm_data_owner fsm_data_owner_parse(struct fsm_bytes word)
     return owner;
 }
 
+typedef const struct fsm_data *heir_finder(const struct fsm *fsm, const struct fsm_data *data);
+
 /* The owners that a word can mean. */
 struct meanings {
     const char *word;
+    /* Data that has an heir is meant only by its full name. */
+    heir_finder *find_heir;
     struct fsm_data_owner first;
     unsigned count;
 };
@@ -108,11 +112,12 @@ static void consider_rows(const struct fsm *fsm, struct meanings *meanings)
         data = fsm_data_after(fsm, &least);
     for (; data && meanings->count < 2 && strcmp(data->owner.name, least.name) == 0;
          data = fsm_data_after(fsm, &data->owner))
-        if (!fsm_data_heir(fsm, data))
+        if (!meanings->find_heir(fsm, data))
             consider(meanings, &data->owner);
 }
 
-unsigned fsm_data_resolve(const struct fsm *fsm, struct fsm_bytes word, struct fsm_data_owner *owner)
+static unsigned resolve(const struct fsm *fsm, struct fsm_bytes word, heir_finder *find_heir,
+                        struct fsm_data_owner *owner)
 {
     char text[FSM_FULL_NAME_BYTES];
     const struct task_row *row;
@@ -123,7 +128,7 @@ unsigned fsm_data_resolve(const struct fsm *fsm, struct fsm_bytes word, struct f
         return exists && !is_full;
     if (exists && is_full)
         return 1;
-    struct meanings meanings = {.word = text, .first = *owner};
+    struct meanings meanings = {.word = text, .find_heir = find_heir, .first = *owner};
     consider_rows(fsm, &meanings);
     TAILQ_FOREACH(row, &fsm->tasks->unfinished, link) {
         if (!row->task.slot)
@@ -135,6 +140,16 @@ unsigned fsm_data_resolve(const struct fsm *fsm, struct fsm_bytes word, struct f
     return meanings.count;
 }
 
+unsigned fsm_data_resolve(const struct fsm *fsm, struct fsm_bytes word, struct fsm_data_owner *owner)
+{
+    return resolve(fsm, word, fsm_data_heir, owner);
+}
+
+unsigned data_resolve_in_command(const struct fsm *fsm, struct fsm_bytes word, struct fsm_data_owner *owner)
+{
+    return resolve(fsm, word, data_recorded_heir, owner);
+}
+
 void fsm_data_key(const struct fsm *fsm, const struct fsm_data_owner *owner, char key[FSM_FULL_NAME_BYTES])
 {
     snprintf(key, FSM_FULL_NAME_BYTES, "%s%s%s", owner->application, fsm->format >= 5 ? "/" : "",
@@ -144,7 +159,7 @@ void fsm_data_key(const struct fsm *fsm, const struct fsm_data_owner *owner, cha
 void fsm_data_label(const struct fsm *fsm, const struct fsm_data_owner *owner,
                     char label[FSM_FULL_NAME_BYTES])
 {
-    struct meanings meanings = {.word = owner->name, .first = *owner, .count = 1};
+    struct meanings meanings = {.word = owner->name, .find_heir = fsm_data_heir, .first = *owner, .count = 1};
     consider_rows(fsm, &meanings);
     if (meanings.count > 1)
         fsm_data_key(fsm, owner, label);

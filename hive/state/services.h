@@ -151,11 +151,14 @@ struct fsm_inheritance {
 
 /* The data of the same name of which an owner gets a copy instead of starting empty. */
 struct fsm_inheritance fsm_data_inheritance(const struct fsm *fsm, const struct fsm_data_owner *heir);
-/* The data that began as a copy of this, which has been left behind since; or NULL. The name without an
- * application means that heir. */
+/* Returns the data that began as a copy of `data`, if the owner of `data` has not started since; else NULL.
+ * The name without an application means that heir. The state does not record who adopts the heir's copy, as
+ * after an application was renamed, so the result is then data of the same name that may have done so. */
 const struct fsm_data *fsm_data_heir(const struct fsm *fsm, const struct fsm_data *data);
 /* True if a service or schedule of its owner exists, and is not being stopped. */
 bool fsm_data_is_kept(const struct fsm *fsm, const struct fsm_data *data);
+/* True if a task has the data or waits for it, or an instance will have it once it is replaced. */
+bool fsm_data_is_in_use(const struct fsm *fsm, const struct fsm_data *data);
 /* True if this cluster began with a backup, or with --force-new-cluster. */
 bool fsm_is_restored(const struct fsm *fsm);
 /* True if any application has data of this name, or has given it up. */
