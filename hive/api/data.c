@@ -39,10 +39,12 @@ static cJSON *describe_folder(const struct fsm *fsm, const struct fsm_data *data
     cJSON_AddNumberToObject(json, "generation", (double)data->issued);
     if (copy)
         cJSON_AddNumberToObject(json, "copy_generation", (double)copy->generation);
-    cJSON_AddStringToObject(json, "condition", data_condition_names[condition]);
+    cJSON_AddStringToObject(json, "condition", data_condition_name(condition));
     cJSON_AddItemToObject(json, "bytes",
                           copy && copy->has_bytes ? cJSON_CreateNumber((double)copy->bytes)
                                                   : cJSON_CreateNull());
+    if (copy && copy->used_at_ms)
+        cJSON_AddNumberToObject(json, "used_at_ms", (double)copy->used_at_ms);
     return json;
 }
 
@@ -99,8 +101,6 @@ static void add_other_copies(const struct scheduler *scheduler, const struct liv
         char advice[HIVE_ERROR_BYTES];
         if (data_copy_is_replaced(scheduler->fsm, copy))
             cJSON_AddTrueToObject(json, "replaced");
-        if (copy->used_at_ms)
-            cJSON_AddNumberToObject(json, "used_at_ms", (double)copy->used_at_ms);
         if (data_advise_stray(scheduler, drone, copy, advice))
             cJSON_AddStringToObject(json, "advice", advice);
         cJSON_AddItemToArray(entries, json);
@@ -141,7 +141,7 @@ static void on_list(const struct queen_answer *answer, void *context)
         if (heir)
             cJSON_AddBoolToObject(entry, "inherited", is_inherited(answer->fsm, data, heir));
         cJSON_AddItemToArray(entries, entry);
-        if (data->inherited_index) /* its name alone would skip the data that it was copied from */
+        if (data->replaced_below) /* it may be an heir, whose name alone would skip its original */
             fsm_data_key(answer->fsm, &data->owner, last);
         else
             fsm_data_label(answer->fsm, &data->owner, last);

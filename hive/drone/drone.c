@@ -377,11 +377,10 @@ int drone_mark_data(struct drone *drone, const struct task_order *order, struct 
     if (*mark->store && strcmp(mark->store, exec_data(drone->exec)->id) != 0)
         return -ESTALE;
     if (mark->is_clone) {
-        bool is_as_seen = copies_is_as_seen(drone_copies(drone), &mark->seen) &&
-                          !copies_check(drone_copies(drone), mark->copy.directory, 0);
-        return is_as_seen
-                   ? transfers_clone(drone->transfers, mark->seen.directory, mark->copy.directory, error)
-                   : -ESTALE;
+        bool is_as_seen =
+            copies_is_as_seen(drone_copies(drone), &mark->seen) &&
+            (mark->is_comparison || !copies_check(drone_copies(drone), mark->copy.directory, 0));
+        return is_as_seen ? transfers_clone(drone->transfers, mark, error) : -ESTALE;
     }
     mark->is_starting |= task_runner_uses_data(drone->task_runner, mark->copy.directory);
     code = copies_mark(drone_copies(drone), mark, error);

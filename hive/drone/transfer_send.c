@@ -45,13 +45,25 @@ static int pack(struct transfer *transfer, const char *outer, const char *files,
     return inventory_check_unchanged(files, &inventory, error);
 }
 
+/* Checks that the clone of the order still has the same files as the folder `files`. */
+static int compare(struct transfer *transfer, const char *files, struct hive_error *error)
+{
+    char *clone = hive_format("%s/%s/files", transfer->store->directory, transfer->order.clone);
+    int result = inventory_compare(files, clone, NULL, error); /* most changes show without reading a file */
+    if (!result)
+        result = inventory_compare(files, clone, &transfer->progress, error);
+    free(clone);
+    return result;
+}
+
 int transfer_send(struct transfer *transfer, struct hive_error *error)
 {
     char *outer = hive_format("%s/%s", transfer->store->directory, transfer->order.directory);
     char *files = hive_format("%s/files", outer);
     int result = check_unused(transfer, error);
     if (!result)
-        result = pack(transfer, outer, files, error);
+        result = transfer->order.compared_generation ? compare(transfer, files, error)
+                                                     : pack(transfer, outer, files, error);
     free(files);
     free(outer);
     return result ? result : check_unused(transfer, error);

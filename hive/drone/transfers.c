@@ -92,7 +92,10 @@ static void *run(void *argument)
         hive_error_set(&error, result, "%s",
                        place->is_replaced ? "another command has begun to copy the same data"
                                           : "the transfer was cancelled");
-    if (result)
+    if (order->compared_generation)
+        hive_log_info("data compared", LOG_S("name", order->clone),
+                      LOG_S("result", result ? error.message : "unchanged"));
+    else if (result)
         hive_log_warning("data was not transferred", LOG_S("name", order->directory),
                          LOG_S("reason", error.message));
     else
@@ -167,29 +170,32 @@ struct transfer *transfers_find(struct transfers *transfers, const char *id)
     return NULL;
 }
 
-int transfers_clone(struct transfers *transfers, const char *source, const char *directory,
-                    struct hive_error *error)
+int transfers_clone(struct transfers *transfers, const struct data_mark *mark, struct hive_error *error)
 {
     int64_t now_ms = hive_clock_monotonic_ms();
+    struct transfer_order order = {.compared_generation = mark->is_comparison ? mark->copy.generation : 0};
+    snprintf(order.directory, sizeof order.directory, "%s", mark->seen.directory);
+    snprintf(order.clone, sizeof order.clone, "%s", mark->copy.directory);
     for (struct place *place = transfers->places; place < transfers->places + PLACES; place++) {
         struct transfer *transfer = &place->transfer;
-        if (!place->is_used || strcmp(transfer->order.clone, directory) != 0)
+        if (!place->is_used || strcmp(transfer->order.clone, order.clone) != 0 ||
+            transfer->order.compared_generation != order.compared_generation)
             continue;
         transfer->requested_ms = now_ms;
         if (place->is_running)
             return -EBUSY;
-        if (transfer->status.state == TRANSFER_FAILED && now_ms < place->retry_ms)
+        bool has_failed = transfer->status.state == TRANSFER_FAILED;
+        if (has_failed && now_ms < place->retry_ms)
             return hive_error_set(error, -EIO, "%s", transfer->status.detail);
         vacate(place);
+        if (mark->is_comparison && !has_failed)
+            return 0;
     }
-    char *path = hive_format("%s/%s", transfers->store->directory, directory);
+    char *path = hive_format("%s/%s", transfers->store->directory, order.clone);
     bool exists = access(path, F_OK) == 0;
     free(path);
-    if (exists)
+    if (exists && !mark->is_comparison)
         return 0;
-    struct transfer_order order = {0};
-    snprintf(order.directory, sizeof order.directory, "%s", source);
-    snprintf(order.clone, sizeof order.clone, "%s", directory);
     return transfers_begin(transfers, &order, &(struct transfer *){0}, error) == -EIO ? -EIO : -EBUSY;
 }
 

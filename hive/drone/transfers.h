@@ -5,6 +5,7 @@
 #ifndef DRONE_TRANSFERS_H
 #define DRONE_TRANSFERS_H
 
+#include "client/data_copy.h"
 #include "client/transfer.h"
 #include "drone/data.h"
 #include "drone/task_runner.h"
@@ -24,10 +25,10 @@ int transfers_begin(struct transfers *transfers, const struct transfer_order *or
 /* Or NULL. It counts as a sign of life from the client. */
 struct transfer *transfers_find(struct transfers *transfers, const char *id);
 
-/* Copies the files of `source` into a new directory. Call it again as long as it returns -EBUSY. After -EIO,
- * a later call tries again. */
-int transfers_clone(struct transfers *transfers, const char *source, const char *directory,
-                    struct hive_error *error);
+/* Copies the files of `mark->seen` into the new directory `mark->copy`, or with `mark->is_comparison`, checks
+ * that both still have the same files. Call it again as long as it returns -EBUSY. It returns -EIO after a
+ * failure or a difference, and a later call tries again. */
+int transfers_clone(struct transfers *transfers, const struct data_mark *mark, struct hive_error *error);
 
 /* Deletes a copy that a transfer has made needless, unless a program uses it. */
 int transfers_delete_copy(struct transfers *transfers, const char *directory, struct hive_error *error);

@@ -43,6 +43,7 @@ struct pending_request {
     bool is_sent;              /* to a drone; else it is a proposal, or waits to be sent */
     bool is_first_order;       /* no earlier order of this attempt can have reached the drone */
     bool has_second_key;       /* signed with the drone's key of the second token */
+    bool is_comparison;        /* of data with its heir's copy */
     hive_http_done *done;
     char data[FSM_FULL_NAME_BYTES]; /* that is being marked or deleted */
     struct data_copy copy;          /* as it is once it is marked */

@@ -2,8 +2,12 @@
 #include "scheduler/data_advice.h"
 
 #include "base/drone_label.h"
-#include "hive/clock.h"
 #include "state/bytes.h"
+
+static struct data_words words_for(enum data_condition condition)
+{
+    return data_condition_words(data_condition_name(condition), 0);
+}
 
 bool data_describe_loss(const struct scheduler *scheduler, char *text, size_t bytes)
 {
@@ -11,7 +15,7 @@ bool data_describe_loss(const struct scheduler *scheduler, char *text, size_t by
     for (const struct fsm_data *data = fsm_data_after(fsm, NULL); data;
          data = fsm_data_after(fsm, &data->owner)) {
         const struct live_drone *drone = drone_health_find(scheduler->health, data->drone);
-        if (!drone || data->phase != FSM_DATA_IS_MARKED || data->is_deleting)
+        if (!drone || data->phase != FSM_DATA_IS_MARKED || data->is_deleting || fsm_data_heir(fsm, data))
             continue;
         enum data_condition condition = data_condition_on(data, drone);
         if ((condition != DATA_MISSING && condition != DATA_EMPTIED) ||
@@ -20,7 +24,7 @@ bool data_describe_loss(const struct scheduler *scheduler, char *text, size_t by
         char label[FSM_FULL_NAME_BYTES];
         fsm_data_label(fsm, &data->owner, label);
         snprintf(text, bytes, "the data %s on %s is %s: bring it back, or use 'hive data restore'", label,
-                 drone->label, data_condition_names[condition]);
+                 drone->label, words_for(condition).text);
         return true;
     }
     return false;
@@ -36,23 +40,26 @@ static bool is_stray(const struct scheduler *scheduler, const struct live_drone 
     return data_condition_of_copy(scheduler->fsm, copy) != DATA_ABANDONED;
 }
 
-static const char *condition_of(const struct fsm *fsm, const struct data_copy *copy)
+/* Returns true if the leader saw this copy when a user chose another one in its place. */
+static bool was_knowingly_replaced(const struct fsm *fsm, const struct data_copy *copy)
 {
-    bool is_replaced = data_copy_is_replaced(fsm, copy);
-    return data_condition_names[is_replaced ? DATA_REPLACED : data_condition_of_copy(fsm, copy)];
+    return data_condition_of_copy(fsm, copy) == DATA_OUTDATED && data_copy_is_replaced(fsm, copy);
+}
+
+static struct data_words words_for_copy(const struct fsm *fsm, const struct data_copy *copy)
+{
+    enum data_condition condition =
+        data_copy_is_replaced(fsm, copy) ? DATA_REPLACED : data_condition_of_copy(fsm, copy);
+    return data_condition_words(data_condition_name(condition), copy->used_at_ms);
 }
 
 static void append_stray(const struct fsm *fsm, const struct live_drone *drone, const struct data_copy *copy,
                          struct hive_buffer *text)
 {
-    char label[FSM_FULL_NAME_BYTES], time[HIVE_CLOCK_TEXT_BYTES];
+    char label[FSM_FULL_NAME_BYTES];
     const struct fsm_data_owner owner = data_owner_of_copy(copy);
     fsm_data_label(fsm, &owner, label);
-    hive_buffer_format(text, "a copy of %s on %s is %s", label, drone->label, condition_of(fsm, copy));
-    if (!copy->used_at_ms)
-        return;
-    hive_clock_format(copy->used_at_ms, time);
-    hive_buffer_format(text, ", and was last used on %.10s at %.5s UTC", time, strchr(time, 'T') + 1);
+    hive_buffer_format(text, "a copy of %s on %s is %s", label, drone->label, words_for_copy(fsm, copy).text);
 }
 
 bool data_describe_stray(const struct scheduler *scheduler, char *text, size_t bytes)
@@ -62,7 +69,7 @@ bool data_describe_stray(const struct scheduler *scheduler, char *text, size_t b
         for (size_t j = 0; j < drone->copies.list.count && !drone->is_suspect; j++) {
             const struct data_copy *copy = &drone->copies.list.items[j];
             struct hive_buffer line = {0};
-            if (!is_stray(scheduler, drone, copy))
+            if (!is_stray(scheduler, drone, copy) || was_knowingly_replaced(scheduler->fsm, copy))
                 continue;
             append_stray(scheduler->fsm, drone, copy, &line);
             snprintf(text, bytes, "%s: 'hive data' shows the choices", line.data);
@@ -134,7 +141,7 @@ static void append_obstacle(const struct fsm *fsm, const struct data_place *plac
                            place->drone->label);
     else
         hive_buffer_format(text, "its data on %s is %s", place->drone->label,
-                           data_condition_names[place->condition]);
+                           words_for(place->condition).text);
 }
 
 static void append_takeover(const struct fsm *fsm, const char *label, const struct fsm_data *other,
@@ -163,13 +170,21 @@ static void advise_heir(const struct fsm *fsm, const char *label, const struct d
 }
 
 static void advise_choice(const struct fsm *fsm, const char *label, const struct data_place *place,
-                          struct hive_buffer *text)
+                          const char *copy_failure, struct hive_buffer *text)
 {
+    const struct fsm_data_owner *heir = &place->heir->owner;
+    if (place->heir->is_deleting || (place->can_compare && !copy_failure)) {
+        hive_buffer_format(text, "the copy that %s/%s has got of its data is being %s", heir->application,
+                           heir->name, place->heir->is_deleting ? "deleted" : "compared with the original");
+        return;
+    }
     hive_buffer_format(text, "%s/%s has used a copy of its data since, so either could be meant",
-                       place->heir->owner.application, place->heir->owner.name);
-    append_takeover(fsm, label, place->heir, text);
-    hive_buffer_format(text, ", and 'hive data adopt %s %s %s' starts on its own", label,
-                       home_of(fsm, place->data), place->data->directory);
+                       heir->application, heir->name);
+    if (place->heir_drone)
+        append_takeover(fsm, label, place->heir, text);
+    if (place->condition <= DATA_UNMARKED)
+        hive_buffer_format(text, "; 'hive data adopt %s %s %s' starts on its own", label,
+                           home_of(fsm, place->data), place->data->directory);
 }
 
 static void advise_owner(const struct fsm *fsm, const char *label, const struct data_place *place,
@@ -179,7 +194,8 @@ static void advise_owner(const struct fsm *fsm, const char *label, const struct 
     append_obstacle(fsm, place, text);
     if (place->other && !place->is_open) {
         candidate = place->other_drone->label;
-        hive_buffer_format(text, ", and the copy on %s is %s", candidate, condition_of(fsm, place->other));
+        hive_buffer_format(text, ", and the copy on %s is %s", candidate,
+                           words_for_copy(fsm, place->other).text);
     } else if (place->drone && place->condition > DATA_EMPTIED) {
         candidate = place->drone->label;
     }
@@ -211,8 +227,8 @@ void data_advise_waiting(const struct fsm *fsm, const struct fsm_data_owner *own
         hive_buffer_append_text(&line, "a drone has not reported which data it has");
     else if (place->orphan)
         advise_heir(fsm, label, place, copy_failure, &line);
-    else if (place->heir)
-        advise_choice(fsm, label, place, &line);
+    else if (place->heir && (place->heir_drone || place->condition <= DATA_UNMARKED))
+        advise_choice(fsm, label, place, copy_failure, &line);
     else
         advise_owner(fsm, label, place, &line);
     snprintf(text, HIVE_ERROR_BYTES, "%s", line.data);

@@ -4,9 +4,11 @@
 
 #include "scheduler/data_places.h"
 
-/* Describes data that has vanished from its drone; its program may still run. False: there is none. */
+/* Describes data that has vanished from its drone; its program may still run. An original that has
+ * an heir does not count. Returns false if no data has vanished. */
 bool data_describe_loss(const struct scheduler *scheduler, char *text, size_t bytes);
-/* Describes a copy that could be mistaken for the current one. False: the drones report none. */
+/* Describes a copy that could be mistaken for the current one, unless a user has knowingly replaced it.
+ * Returns false if the drones report no such copy. */
 bool data_describe_stray(const struct scheduler *scheduler, char *text, size_t bytes);
 
 /* What the user can do with such a copy. False: it is none. */

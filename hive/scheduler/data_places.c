@@ -9,14 +9,6 @@ _Static_assert(DATA_COPY_NAME_BYTES == FSM_DATA_NAME_BYTES, "a copy can have eve
 _Static_assert(DATA_CURRENT == 0 && DATA_UNMARKED == 1, "a task may start on only two conditions");
 _Static_assert(DATA_UNKNOWN == 2 && DATA_MISSING == 3 && DATA_EMPTIED == 4, "then come those without files");
 
-const char *const data_condition_names[] = {
-    [DATA_CURRENT] = "current", [DATA_UNMARKED] = "unmarked",   [DATA_UNKNOWN] = "unknown",
-    [DATA_MISSING] = "missing", [DATA_OUTDATED] = "outdated",   [DATA_TORN] = "torn",
-    [DATA_DAMAGED] = "damaged", [DATA_FOREIGN] = "foreign",     [DATA_DUPLICATE] = "duplicate",
-    [DATA_NEWER] = "newer",     [DATA_ABANDONED] = "abandoned", [DATA_UNCLAIMED] = "unclaimed",
-    [DATA_EMPTIED] = "emptied", [DATA_REPLACED] = "replaced",
-};
-
 struct fsm_data_owner data_owner_of_copy(const struct data_copy *copy)
 {
     struct fsm_data_owner owner;
@@ -172,11 +164,35 @@ static void judge_new(const struct scheduler *scheduler, const struct fsm_data_o
         place->orphan_drone = find_giver(scheduler, place->orphan);
 }
 
-static void judge_existing(const struct fsm *fsm, struct data_place *place)
+/* Returns true if the drone reports the copy of this data, and a task could start on that copy. */
+static bool has_usable_copy(const struct live_drone *drone, const struct fsm_data *data)
 {
-    const struct fsm_data *data = place->data, *heir = fsm_data_heir(fsm, data);
-    if (heir && heir->task && !heir->is_deleting && !fsm_data_is_kept(fsm, heir))
-        place->heir = heir;
+    return data_is_usable_on(data, drone) && data_copies_find(&drone->copies.list, data->directory);
+}
+
+/* Sets the heir that keeps a returning owner from starting, if there is one. The owner also waits while the
+ * heir's copy on the same drone is being deleted. Its start then comes after that deletion, so that the heir
+ * gets a new copy next time, instead of starting empty: see is_declined in state/data_heirs.c. */
+static void judge_heir(const struct scheduler *scheduler, struct data_place *place)
+{
+    const struct fsm_data *heir = fsm_data_heir(scheduler->fsm, place->data);
+    if (!heir || fsm_data_is_kept(scheduler->fsm, heir))
+        return;
+    place->heir_drone = data_place_drone(scheduler, heir);
+    bool is_beside = place->drone && place->heir_drone == place->drone;
+    if (heir->is_deleting && !is_beside)
+        return;
+    place->heir = heir;
+    place->can_compare = is_beside && heir->inherited_index == place->data->bequeathed_index &&
+                         has_usable_copy(place->drone, place->data) && has_usable_copy(place->drone, heir) &&
+                         !fsm_data_is_in_use(scheduler->fsm, heir);
+}
+
+static void judge_existing(const struct scheduler *scheduler, struct data_place *place)
+{
+    const struct fsm *fsm = scheduler->fsm;
+    const struct fsm_data *data = place->data;
+    judge_heir(scheduler, place);
     if (!place->drone)
         return;
     const struct data_copy *copy = data_copies_find(&place->drone->copies.list, data->directory);
@@ -209,7 +225,7 @@ struct data_place data_place_find(const struct scheduler *scheduler, const struc
         find_others(scheduler->fsm, owner, drone, &place);
     }
     if (place.data)
-        judge_existing(scheduler->fsm, &place);
+        judge_existing(scheduler, &place);
     else
         judge_new(scheduler, owner, &place);
     return place;
@@ -224,7 +240,8 @@ void data_place_complete_adoption(const struct scheduler *scheduler, struct fsm_
     if (fsm_format(scheduler->fsm) < 7)
         command->type = FSM_DATA_ADOPT;
     if (place.data)
-        command->ready = place.condition != DATA_UNKNOWN && place.condition != DATA_MISSING;
+        command->ready = place.generation > place.data->issued ||
+                         (place.condition != DATA_UNKNOWN && place.condition != DATA_MISSING);
     else
         command->ready = place.other && fsm_data_was_given_up(scheduler->fsm, &owner);
 }

@@ -4,26 +4,6 @@
 
 #include "scheduler/scheduler.h"
 
-/* In three groups, which are compared by their order. Up to DATA_UNMARKED, a task may start on the copy. Up
- * to DATA_EMPTIED, there are no files to start on. The others have files that only a user may choose. */
-enum data_condition {
-    DATA_CURRENT,
-    DATA_UNMARKED, /* the right directory, which has not got its identity yet */
-    DATA_UNKNOWN,  /* its drone is away, or has not reported it */
-    DATA_MISSING,
-    DATA_EMPTIED,
-    DATA_OUTDATED,
-    DATA_TORN,
-    DATA_DAMAGED,
-    DATA_FOREIGN,   /* the directory has the data of another owner */
-    DATA_DUPLICATE, /* of the current generation, in another place */
-    DATA_NEWER,     /* than the state knows, as after a restore */
-    DATA_ABANDONED,
-    DATA_UNCLAIMED, /* the state has no record of it */
-    DATA_REPLACED,  /* by a user, while it was out of reach */
-};
-extern const char *const data_condition_names[];
-
 /* What the drone has in the directory of this data. */
 enum data_condition data_condition_on(const struct fsm_data *data, const struct live_drone *drone);
 /* The same for a copy in any other place. */
@@ -50,8 +30,12 @@ struct data_place {
     const struct fsm_data *orphan;
     /* Its drone, if it can be copied as soon as it is idle; else NULL. */
     const struct live_drone *orphan_drone;
-    /* With `data`: an heir that has used a copy of it since, so that either could be meant; or NULL. */
+    /* With `data`: an heir that has got a copy of it, so that either could be meant; or NULL. */
     const struct fsm_data *heir;
+    /* The drone that has the heir's copy, or should have it; or NULL. */
+    const struct live_drone *heir_drone;
+    /* Both copies are idle on `drone`, which can find out whether the heir has changed its copy. */
+    bool can_compare;
     /* A drone has not sent its list yet, and the decision needs it. */
     bool is_undecided;
     /* A task may start: on `drone`, or without `data`, anywhere. */

@@ -1,6 +1,6 @@
 /* The leader's requests about data: for a drone's list of copies, to mark a copy with a new generation, to
- * clone one for an heir, and to delete one. Each drone has one of them at a time, so an older list never
- * replaces the result of a change. */
+ * clone one for an heir or compare it with the heir's, and to delete one. Each drone has one of them at a
+ * time, so an older list never replaces the result of a change. */
 #include <assert.h>
 #include <inttypes.h>
 
@@ -244,17 +244,37 @@ static void propose_inheritance(struct pending_request *request, const struct li
                                                    .generation = place.generation});
 }
 
-/* The drone answers 503 while it copies. */
+/* Deletes the copy that an heir has not changed, unless the heir has started again since the comparison. The
+ * original has the same files, and its owner can then start without a question. */
+static void propose_deletion(struct pending_request *request)
+{
+    char key[FSM_FULL_NAME_BYTES];
+    const struct scheduler *scheduler = &request->controller->scheduler;
+    const struct fsm_data_owner owner = fsm_data_owner_parse(fsm_bytes_of(request->data));
+    const struct data_place place = data_place_find(scheduler, &owner);
+    if (!place.can_compare || place.heir->issued != request->copy.generation) {
+        control_repeat_after(request, RETRY_MS);
+        return;
+    }
+    fsm_data_key(scheduler->fsm, &place.heir->owner, key);
+    hive_log_info("a copy that was not changed is deleted", LOG_S("name", request->copy.directory));
+    control_propose(request, &(struct fsm_command){.type = FSM_DATA_DELETE, .key = fsm_bytes_of(key)});
+}
+
+/* Takes the answer to a request to copy or compare. The drone answers 503 while it works. */
 static void on_cloned(struct hive_http_response *response, void *context)
 {
     struct pending_request *request = context;
     struct scheduler_item *item = scheduler_find(&request->controller->scheduler, request->task);
     struct live_drone *drone = end_turn(request);
     if (drone && item && response->status == 200) {
-        propose_inheritance(request, drone);
+        if (request->is_comparison)
+            propose_deletion(request);
+        else
+            propose_inheritance(request, drone);
         return;
     }
-    if (item && response->status == 500) {
+    if (item && (response->status == 500 || (request->is_comparison && response->status == 409))) {
         struct hive_problem problem;
         hive_problem_read(response, &problem);
         free(item->copy_failure);
@@ -265,19 +285,27 @@ static void on_cloned(struct hive_http_response *response, void *context)
 
 void control_inherit(struct controller *controller, const struct fsm_task *task)
 {
-    const struct fsm_data_owner heir = fsm_data_owner_of(task);
-    const struct data_place place = data_place_find(&controller->scheduler, &heir);
-    struct live_drone *drone = drone_health_find(&controller->drone_health, place.orphan_drone->address);
+    const struct fsm_data_owner owner = fsm_data_owner_of(task);
+    const struct data_place place = data_place_find(&controller->scheduler, &owner);
+    const struct live_drone *keeper = place.can_compare ? place.drone : place.orphan_drone;
+    const struct fsm_data *original = place.can_compare ? place.data : place.orphan;
+    struct live_drone *drone = drone_health_find(&controller->drone_health, keeper->address);
     struct pending_request *request = control_new_request(controller, drone->address);
     request->task = task->number;
+    request->is_comparison = place.can_compare;
     if (drone->copies.request) {
         control_repeat_after(request, TURN_PAUSE_MS);
         return;
     }
-    struct data_mark mark = {.is_clone = true};
-    mark.copy = mark.seen = *data_copies_find(&drone->copies.list, place.orphan->directory);
-    fsm_data_key(controller->scheduler.fsm, &heir, request->data);
-    name_clone(place.orphan, request->data, mark.copy.directory);
+    struct data_mark mark = {.is_clone = true, .is_comparison = place.can_compare};
+    mark.copy = mark.seen = *data_copies_find(&drone->copies.list, original->directory);
+    fsm_data_key(controller->scheduler.fsm, &owner, request->data);
+    if (place.can_compare) {
+        mark.copy = *data_copies_find(&drone->copies.list, place.heir->directory);
+        mark.copy.generation = place.heir->issued;
+    } else {
+        name_clone(original, request->data, mark.copy.directory);
+    }
     post_mark(request, drone, &mark, on_cloned);
 }
 

@@ -377,14 +377,19 @@ static enum scheduler_step begin(struct scheduler *scheduler, struct scheduler_i
     return step;
 }
 
+/* True if a task, a deletion or a user's transfer has the data now. `data` may be NULL. */
+static bool is_occupied(const struct scheduler *scheduler, const struct fsm_data *data, int64_t now_ms)
+{
+    return data &&
+           (fsm_data_is_busy(scheduler->fsm, data) || fsm_data_is_held(data, now_ms + scheduler->offset_ms));
+}
+
 /* True if the task must wait for its data, but only for a moment or for a user's transfer. */
 static bool awaits_data(const struct scheduler *scheduler, const struct data_place *place, int64_t now_ms)
 {
     const struct fsm_data *data = place->orphan_drone ? place->orphan : place->data;
-    if (data &&
-        (fsm_data_is_busy(scheduler->fsm, data) || fsm_data_is_held(data, now_ms + scheduler->offset_ms)))
-        return true;
-    return place->is_undecided;
+    return place->is_undecided || is_occupied(scheduler, data, now_ms) ||
+           is_occupied(scheduler, place->heir, now_ms);
 }
 
 /* Finds a drone for a pending task, which otherwise waits until one has room. */
@@ -402,7 +407,7 @@ static enum scheduler_step assign(struct scheduler *scheduler, struct scheduler_
             move_to(scheduler, item, now_ms + SCHEDULER_LOOK_MS);
             return SCHEDULER_NOTHING;
         }
-        if (place.orphan_drone)
+        if (place.orphan_drone || (place.can_compare && !item->copy_failure))
             return begin(scheduler, item, SCHEDULER_INHERIT);
     }
     struct scheduler_item *service = item->service ? scheduler_find(scheduler, item->service) : NULL;

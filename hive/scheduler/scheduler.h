@@ -12,7 +12,7 @@
 enum scheduler_step {
     SCHEDULER_NOTHING,
     SCHEDULER_ASSIGN,  /* propose to assign it to `drone` */
-    SCHEDULER_INHERIT, /* have other data copied for it: see struct data_place */
+    SCHEDULER_INHERIT, /* have other data copied for it, or its data compared with its heir's copy */
     SCHEDULER_PLAN,    /* it is a service: see services_plan */
     SCHEDULER_TICK,    /* check whether the schedule is due (schedules.h) */
     SCHEDULER_MOVE,    /* propose to take it from its draining drone */
@@ -52,7 +52,8 @@ struct scheduler_item {
     bool is_unhealthy;
     /* The last hold of its data was for a move. */
     bool is_data_moving;
-    /* Why the data that it inherits could not be copied, or NULL. Owned. */
+    /* Why the data that it inherits could not be copied, or its heir's copy was not found equal; or NULL.
+     * Owned. */
     char *copy_failure;
     /* Something has changed during its step, so the next one follows at once. */
     bool has_news;

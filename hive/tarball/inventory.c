@@ -22,7 +22,7 @@
 
 struct walk {
     struct inventory *inventory;
-    struct inventory_progress *progress; /* NULL: contents are not read */
+    struct inventory_progress *progress; /* NULL: a file's size and time stand for its contents */
     char *buffer;
     size_t root_bytes;
     bool may_open;
@@ -75,6 +75,10 @@ static int sum_entry(const struct walk *walk, const FTSENT *entry, uint64_t *sum
     }
     if (!S_ISREG(entry->fts_statp->st_mode))
         return 0;
+    if (!walk->progress) {
+        *sum = hive_mix_number(entry->fts_statp->st_size, entry->fts_statp->st_mtime);
+        return 0;
+    }
     int file = open(entry->fts_path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
     if (file < 0)
         return -errno;
@@ -98,7 +102,7 @@ static int add_entry(const struct walk *walk, const FTSENT *entry)
     uint64_t sum = 0, changed = hive_mix_number(status->st_ctim.tv_sec, status->st_ctim.tv_nsec);
     if (is_closed && chmod(entry->fts_path, (status->st_mode & ALLPERMS) | needed) < 0)
         return -errno;
-    int result = walk->progress ? sum_entry(walk, entry, &sum) : 0;
+    int result = sum_entry(walk, entry, &sum);
     if (is_closed && entry->fts_info != FTS_D && chmod(entry->fts_path, status->st_mode & ALLPERMS) < 0)
         return -errno;
     inventory->checksum += hive_mix_number(hive_mix_number(name, status->st_mode), sum);
@@ -148,6 +152,18 @@ int inventory_check_unchanged(const char *root, const struct inventory *inventor
     int result = inventory_take(root, NULL, &now, error);
     if (!result && now.stamp != inventory->stamp)
         return hive_error_set(error, -ESTALE, "a program has changed %s during the copy", root);
+    return result;
+}
+
+int inventory_compare(const char *root, const char *copy, struct inventory_progress *progress,
+                      struct hive_error *error)
+{
+    struct inventory first, second;
+    int result = inventory_take(root, progress, &first, error);
+    if (!result)
+        result = inventory_take(copy, progress, &second, error);
+    if (!result && first.checksum != second.checksum)
+        return hive_error_set(error, -ESTALE, "the files differ");
     return result;
 }
 

@@ -35,6 +35,10 @@ int inventory_take_of_copy(const char *root, struct inventory_progress *progress
                            struct hive_error *error);
 /* -ESTALE if the tree has changed since. Reads no contents. */
 int inventory_check_unchanged(const char *root, const struct inventory *inventory, struct hive_error *error);
+/* Returns -ESTALE if the two trees have different checksums. Without `progress`, it reads no contents, and
+ * compares the sizes and modification times of the files instead. */
+int inventory_compare(const char *root, const char *copy, struct inventory_progress *progress,
+                      struct hive_error *error);
 
 /* The inventory as a line of text. */
 #define INVENTORY_LABEL_BYTES 64

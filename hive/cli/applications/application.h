@@ -72,7 +72,8 @@ bool application_has_data(const struct application_entry *entry);
  * application, the name is empty. Owned by the caller. */
 cJSON *application_list_data(const struct cli *cli, const char *application, enum hive_exit *result);
 
-/* Prints which of these `directories` the task of the request takes over. */
+/* Prints of which of these `directories` the task of the request gets a copy. If it starts empty instead, or
+ * belongs to no application, this names the other data of its name, which the user may have meant. */
 void application_report_inheritance(const char *application, const cJSON *request, const cJSON *directories);
 
 /* The log index at which the entry's newest data began empty, by the `directories` of GET /data. 0: it has

@@ -1,4 +1,5 @@
 /* The age and condition of an application's data, which decide whether a job must run again, and can. */
+#include "base/json.h"
 #include "cli/applications/application.h"
 #include "cli/cli.h"
 #include "hive/memory.h"
@@ -47,6 +48,27 @@ static const cJSON *find_directory(const cJSON *directories, const char *applica
     return NULL;
 }
 
+/* Names the data of other applications that has the same name as this instance's. An original that was left
+ * behind is not named, as its heir is. */
+static void report_namesakes(const char *application, const char *entry, int slot, const cJSON *directories)
+{
+    char name[FSM_DATA_NAME_BYTES];
+    struct hive_buffer others = {0};
+    const cJSON *directory, *own = find_directory(directories, application, entry, slot);
+    snprintf(name, sizeof name, "%s.%d", entry, slot);
+    cJSON_ArrayForEach(directory, directories) {
+        const char *owner = json_text(directory, "application");
+        bool is_left =
+            hive_json_has(directory, "copied_for") || cJSON_IsTrue(hive_json_find(directory, "deleting"));
+        if (directory != own && !is_left && is_data_of(directory, owner, name))
+            hive_buffer_format(&others, "%s%s/%s", others.size ? ", " : "", owner, name);
+    }
+    if (others.size)
+        cli_fail(HIVE_EXIT_OK, "the data of %s is %s/%s%s; other data of this name exists: %s", entry,
+                 application, name, own ? "" : ", which is new", others.data);
+    hive_buffer_finish(&others);
+}
+
 void application_report_inheritance(const char *application, const cJSON *request, const cJSON *directories)
 {
     const char *name = "";
@@ -61,6 +83,8 @@ void application_report_inheritance(const char *application, const cJSON *reques
         if (is_inherited(directory))
             cli_fail(HIVE_EXIT_OK, "%s gets a copy of the data %s.%d, which belongs to %s", name, name, slot,
                      owner);
+        else if (!directory || !*application)
+            report_namesakes(application, name, slot, directories);
     }
 }
 

@@ -2,9 +2,11 @@
 #include <errno.h>
 
 #include "base/drone_label.h"
+#include "base/json.h"
 #include "base/usage.h"
 #include "cli/cli.h"
 #include "cli/tasks/data_transfers.h"
+#include "client/data_copy.h"
 #include "client/drone_features.h"
 #include "hive/encoding.h"
 #include "hive/json.h"
@@ -40,6 +42,16 @@ static const char *drone_of(const cJSON *json)
     return drone_label(text_of(json, "drone_name"), text_of(json, "drone_hostname"), text_of(json, "drone"));
 }
 
+/* Describes the condition of a copy, with its last use unless a task has it now. */
+static struct data_words describe_condition(const cJSON *entry)
+{
+    int64_t used_at_ms = 0;
+    bool is_replaced = cJSON_IsTrue(hive_json_find(entry, "replaced"));
+    if (!cJSON_IsTrue(hive_json_find(entry, "busy")))
+        hive_json_int(entry, "used_at_ms", 0, INT64_MAX, &used_at_ms, NULL);
+    return data_condition_words(is_replaced ? "replaced" : text_of(entry, "condition"), used_at_ms);
+}
+
 static int add_row(struct cli_table *table, const cJSON *json, const cJSON *entry, struct hive_error *error)
 {
     (void)json;
@@ -54,10 +66,8 @@ static int add_row(struct cli_table *table, const cJSON *json, const cJSON *entr
     cli_table_add(table, "%s", drone_of(entry));
     cli_table_add(table, DRONE_STORE_FOLDER "/%s/files", text_of(entry, "directory"));
     cli_table_add(table, "%s", size);
-    bool is_replaced = cJSON_IsTrue(hive_json_find(entry, "replaced"));
-    const char *heir = "";
-    hive_json_string(entry, "copied_for", &heir, NULL);
-    cli_table_add(table, "%s%s%s%s", is_replaced ? "replaced" : text_of(entry, "condition"),
+    const char *heir = json_text(entry, "copied_for");
+    cli_table_add(table, "%s%s%s%s", describe_condition(entry).text,
                   cJSON_IsTrue(hive_json_find(entry, "on_hold")) ? ", on hold" : "",
                   *heir ? ", copied for " : "", heir);
     return result == -ENOENT ? 0 : result; /* other copies lack that field */
@@ -79,7 +89,9 @@ static enum hive_exit print_data(const cJSON *json)
     enum hive_exit result = cli_print_rows("data", CLI_TABLE_WITH_REASONS(columns), json, rows, add_row);
     const cJSON *copy;
     cJSON_ArrayForEach(copy, hive_json_find(json, "copies")) {
-        if (hive_json_has(copy, "advice"))
+        bool was_knowingly_replaced =
+            hive_json_has(copy, "replaced") && strcmp(text_of(copy, "condition"), "outdated") == 0;
+        if (hive_json_has(copy, "advice") && !was_knowingly_replaced)
             cli_fail(HIVE_EXIT_OK, "%s", text_of(copy, "advice"));
     }
     cJSON_Delete(rows);

@@ -3,6 +3,7 @@
 
 #include "cli/tasks/data_hold.h"
 #include "cli/tasks/data_transfers.h"
+#include "client/data_copy.h"
 #include "hive/memory.h"
 #include "state/services.h"
 
@@ -84,7 +85,7 @@ static enum hive_exit check(struct data_hold *hold, const struct search *search,
         cli_fail(HIVE_EXIT_OK, "%s", search->advice);
     hive_error_set(&hold->error, -EBUSY,
                    "this copy is %s, and no drone reports one that has all its data: only --force deletes it",
-                   copy->condition);
+                   data_condition_words(copy->condition, copy->used_at_ms).text);
     return HIVE_EXIT_CONFLICT;
 }
 
@@ -104,9 +105,9 @@ int cli_data_discard(const struct cli *cli, const char *directory, bool is_force
         status = data_hold_status(data_link_delete(&link, &copy->generation, &hold.error));
     if (!status) {
         hold.record = *copy;
-        data_hold_report(&hold, NULL,
-                         hive_format("deleted the %s copy of %s on %s", copy->condition, copy->name,
-                                     data_site_label(&copy->site)));
+        data_hold_report(
+            &hold, NULL,
+            hive_format("deleted the old copy of %s on %s", copy->name, data_site_label(&copy->site)));
     }
     data_link_finish(&link);
     return data_hold_finish(&hold, status);

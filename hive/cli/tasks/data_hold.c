@@ -9,6 +9,7 @@
 
 #include "cli/progress.h"
 #include "cli/seek.h"
+#include "client/data_copy.h"
 #include "hive/clock.h"
 #include "hive/memory.h"
 #include "hive/random.h"
@@ -29,6 +30,8 @@ const struct hive_json_field data_record_fields[] = {
     {"drone_hostname", HIVE_JSON_TEXT, AT(site.drone_hostname)},
     {"task", HIVE_JSON_TEXT, AT(task)},
     {"condition", HIVE_JSON_TEXT, AT(condition)},
+    {"copied_for", HIVE_JSON_TEXT, AT(heir)},
+    {"used_at_ms", HIVE_JSON_NUMBER, AT(used_at_ms)},
     {"generation", HIVE_JSON_NUMBER, AT(generation)},
     {"copy_generation", HIVE_JSON_NUMBER, AT(copy_generation)},
     {"busy", HIVE_JSON_FLAG, AT(is_busy)},
@@ -107,7 +110,7 @@ static enum hive_exit await_condition(struct data_hold *hold, bool must_be_marke
         return HIVE_EXIT_UNAVAILABLE;
     }
     hive_error_set(&hold->error, -EIO, "the copy of %s on %s is %s: see 'hive data'", hold->name, drone,
-                   hold->record.condition);
+                   data_condition_words(hold->record.condition, 0).text);
     return HIVE_EXIT_CONFLICT;
 }
 
@@ -217,7 +220,7 @@ enum hive_exit data_hold_release(struct data_hold *hold)
 static enum hive_exit adopt(struct data_hold *hold, const struct data_site *site)
 {
     int64_t end_ms = hive_clock_monotonic_ms() + hold->cli->timeout_ms;
-    bool is_conditional = hold->is_held || hold->target || !*hold->record.name;
+    bool is_conditional = hold->is_held || hold->target || hold->keeps_heir || !*hold->record.name;
     cJSON *json = cJSON_CreateObject();
     cJSON_AddStringToObject(json, "drone", site->drone);
     cJSON_AddStringToObject(json, "directory", site->directory);

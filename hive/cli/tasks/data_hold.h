@@ -13,7 +13,11 @@ struct data_record {
     char name[TRANSFER_NAME_BYTES], application[HIVE_NAME_BYTES];
     struct data_site site;
     char task[HIVE_ID_BYTES], condition[HIVE_ID_BYTES];
+    /* The full name of the heir, if this data is the original of a copy; else empty. */
+    char heir[TRANSFER_NAME_BYTES];
     uint64_t generation, copy_generation;
+    /* Unix time; 0: not known. */
+    int64_t used_at_ms;
     bool is_busy, is_on_hold, is_stranded;
 };
 extern const struct hive_json_field data_record_fields[];
@@ -30,6 +34,9 @@ struct data_hold {
     struct hive_error error;
     /* Of the switch, or 0. Until a start raises it, a program that runs has the previous copy. */
     uint64_t switched_generation;
+
+    /* The switch only puts an original back. It is no choice between that original and its heir. */
+    bool keeps_heir;
 
     /* While it is held: at which generation, and the thread that renews that. */
     bool is_held;

@@ -1,6 +1,7 @@
 /* The documents about copies of data, and the checks that a drone makes before it changes or uses one. */
 #include "client/data_copy.h"
 
+#include "hive/clock.h"
 #include "hive/memory.h"
 
 /* cJSON rounds numbers with more digits. */
@@ -41,9 +42,51 @@ const struct hive_json_field data_mark_fields[] = {
     {"starting", HIVE_JSON_FLAG, MARK(is_starting)},
     {"for_container", HIVE_JSON_FLAG, MARK(is_for_container)},
     {"clone", HIVE_JSON_FLAG, MARK(is_clone)},
+    {"compare", HIVE_JSON_FLAG, MARK(is_comparison)},
     {"store", HIVE_JSON_TEXT, MARK(store)},
     {0},
 };
+
+static const struct {
+    const char *name, *words;
+} conditions[] = {
+    [DATA_CURRENT] = {"current", "current"},
+    [DATA_UNMARKED] = {"unmarked", "current"},
+    [DATA_UNKNOWN] = {"unknown", "away (its drone has not reported it)"},
+    [DATA_MISSING] = {"missing", "away (missing on its drone)"},
+    [DATA_EMPTIED] = {"emptied", "away (its folder was emptied)"},
+    [DATA_OUTDATED] = {"outdated", "old (another copy was used since)"},
+    [DATA_TORN] = {"torn", "old (copied while a program had it)"},
+    [DATA_DAMAGED] = {"damaged", "old (its owner cannot be read)"},
+    [DATA_FOREIGN] = {"foreign", "old (it belongs to another owner)"},
+    [DATA_DUPLICATE] = {"duplicate", "old (a duplicate of the current copy)"},
+    [DATA_NEWER] = {"newer", "old (another cluster has used it)"},
+    [DATA_ABANDONED] = {"abandoned", "old (its data was abandoned or deleted)"},
+    [DATA_UNCLAIMED] = {"unclaimed", "old (the cluster has no record of it)"},
+    [DATA_REPLACED] = {"replaced", "old (replaced by a restore or an adoption)"},
+};
+
+const char *data_condition_name(enum data_condition condition)
+{
+    return conditions[condition].name;
+}
+
+struct data_words data_condition_words(const char *condition, int64_t used_at_ms)
+{
+    struct data_words words;
+    char time[HIVE_CLOCK_TEXT_BYTES];
+    const char *text = condition;
+    for (size_t i = 0; i < sizeof conditions / sizeof *conditions; i++)
+        if (strcmp(conditions[i].name, condition) == 0)
+            text = conditions[i].words;
+    hive_clock_format(used_at_ms, time);
+    if (used_at_ms)
+        snprintf(words.text, sizeof words.text, "%s, last used %.10s %.5s UTC", text, time,
+                 strchr(time, 'T') + 1);
+    else
+        snprintf(words.text, sizeof words.text, "%s", text);
+    return words;
+}
 
 static int compare_directory(const void *directory, const void *copy)
 {

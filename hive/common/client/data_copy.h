@@ -20,6 +20,37 @@ enum data_flaw {
     DATA_FLAW_EMPTIED,  /* that folder had files, and has none now */
 };
 
+/* The leader's verdict on a copy. The conditions form three groups, which are compared by their order. Up to
+ * DATA_UNMARKED, the copy is current, and a task may start on it. Up to DATA_EMPTIED, it is away: there are
+ * no files to start on. All others are old: they have files that only a user may choose. */
+enum data_condition {
+    DATA_CURRENT,
+    DATA_UNMARKED, /* the right directory, which has not got its identity yet */
+    DATA_UNKNOWN,  /* its drone is away, or has not reported it */
+    DATA_MISSING,
+    DATA_EMPTIED,
+    DATA_OUTDATED,
+    DATA_TORN,
+    DATA_DAMAGED,
+    DATA_FOREIGN,   /* the directory has the data of another owner */
+    DATA_DUPLICATE, /* of the current generation, in another place */
+    DATA_NEWER,     /* than the state knows, as after a restore */
+    DATA_ABANDONED,
+    DATA_UNCLAIMED, /* the state has no record of it */
+    DATA_REPLACED,  /* by a user, while it was out of reach */
+};
+
+/* Returns the value of a condition in JSON. */
+const char *data_condition_name(enum data_condition condition);
+
+struct data_words {
+    char text[128];
+};
+
+/* Describes a copy for people: current, away or old, then the reason, and the last use unless `used_at_ms` is
+ * 0. `condition` is a value of JSON; one of a later release is shown as it is. */
+struct data_words data_condition_words(const char *condition, int64_t used_at_ms);
+
 struct data_copy {
     char directory[DATA_COPY_DIRECTORY_BYTES];
     /* Its identity. If it has none, the generation is 0, and the name is taken from the directory. */
@@ -51,6 +82,9 @@ struct data_mark {
     bool is_new, is_starting, is_for_container;
     /* Instead, the directory is to become a copy of the files of `seen`, without an identity. */
     bool is_clone;
+    /* With `is_clone`: the directory was made as such a copy, and is only to be compared with `seen`. A drone
+     * that lacks this field rejects the request, because the directory has an identity by now. */
+    bool is_comparison;
     /* The id of the store that the leader means; empty: any. */
     char store[HIVE_NAME_BYTES];
 };

@@ -19,6 +19,8 @@ struct transfer_order {
     char name[TRANSFER_NAME_BYTES];
     /* The drone itself unpacks the outgoing archive into this directory; or empty. Clients cannot set it. */
     char clone[TRANSFER_NAME_BYTES];
+    /* Unless it is 0, `clone` exists with this generation, and is only compared with `directory`. */
+    uint64_t compared_generation;
 };
 
 enum transfer_state {

@@ -6,7 +6,7 @@ import pytest
 from cluster import HIVE, await_
 from data_apps import MIGRATION, WAIT, application, await_starts, await_waiting, do, folder_of, listing, run_alone, starts, store_of
 from programs import start_drone, verb
-from releases import V1_1, V1_2, V1_3, each_release
+from releases import V1_1, V1_2, V1_3, V1_4, each_release
 from terminal import run_hivetop
 
 pytestmark = [pytest.mark.slow, pytest.mark.xdist_group("releases")]
@@ -86,7 +86,7 @@ def test_stopped_data_keeps_its_application_and_its_drone(start_cluster):
     upgrade(cluster.queens[0])
     upgrade(start_drone(cluster, "--name", "second"))
     assert do(cluster, "apply", shop) == UNCHANGED.replace("unchanged", "created", 1)
-    await_waiting(cluster, "the copy on second is unclaimed")
+    await_waiting(cluster, "the copy on second is old (the cluster has no record")
     upgrade(first)
     await_owner(cluster)
     assert await_starts(cluster, ["shop"] * 2) == folder
@@ -131,6 +131,20 @@ def test_an_heir_waits_until_all_nodes_can_make_its_copy(start_cluster, last):
     assert starts(folder) == ["alone"]
 
 
+def test_an_owner_waits_if_its_drone_cannot_compare_the_copy_of_its_heir(start_cluster):
+    cluster = start_cluster(queens=1, program=V1_4.program())
+    cluster.await_drones(start_drone(cluster, "--name", "first"))
+    upgrade(cluster.queens[0])
+    shop = application(cluster, "shop")
+    do(cluster, "apply", shop)
+    await_starts(cluster, ["shop"])
+    do(cluster, "down", shop)
+    do(cluster, "run", "-w", "--job", "--name=db", "--data", "touch", "$HIVE_DATA/new")
+    do(cluster, "apply", shop)
+    await_waiting(cluster, "either could be meant")
+    assert (folder_of(cluster) / "files/new").exists()
+
+
 @pytest.mark.parametrize("release", [V1_2, V1_3, None], ids=str)
 def test_a_single_job_runs_beside_a_service_that_has_moved_into_an_application(start_cluster, release):
     cluster = start_cluster(queens=1, program=release.program() if release else HIVE)
@@ -153,7 +167,7 @@ def test_nobody_is_advised_to_discard_what_an_earlier_version_has_replaced(start
     upgrade(cluster.queens[0])
     await_(lambda: listing(cluster)["copies"], "the drone has reported")
     listed = do(cluster, "data")
-    assert "is replaced" in listed and "discard" not in listed
+    assert "old (replaced" in listed and "discard" not in listed
     do(cluster, "data", "discard", "db.1", "first")
     assert not folder.exists()
 

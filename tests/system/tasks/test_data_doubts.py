@@ -30,7 +30,7 @@ def test_a_restored_cluster_creates_no_folder_until_its_drones_are_confirmed(clu
     confirm = advice(await_waiting(cluster, "restored from a backup"), "confirm")
     assert queen.call("POST", "/data/confirm", token=None).status == 401
     drone.start()
-    adopt = advice(await_waiting(cluster, "the copy on old is unclaimed"), "adopt")
+    adopt = advice(await_waiting(cluster, "the copy on old is old (the cluster has no record"), "adopt")
     assert not listing(cluster)["directories"]
     assert "--force" in do(cluster, "data", "discard", "db.1", "old", status=6)
     do(cluster, *confirm)
@@ -45,10 +45,10 @@ def test_an_emptied_folder_is_not_used_until_its_files_are_back(cluster, tmp_pat
     await_((folder / "filled").exists, "the drone has seen the files")
     (folder / "files/tables/empty").mkdir(parents=True)
     shutil.move(folder / "files/starts", tmp_path / "starts")
-    await_(lambda: "db.1 on old is emptied" in do(cluster, "status"), "it warns")
+    await_(lambda: "db.1 on old is away (its folder was emptied)" in do(cluster, "status"), "it warns")
     assert "'hive data restore'" in do(cluster, "status")
     do(cluster, "apply", application(cluster, "shop"))
-    await_waiting(cluster, "its data on old is emptied")
+    await_waiting(cluster, "its data on old is away (its folder was emptied)")
     assert not starts(folder)
     shutil.move(tmp_path / "starts", folder / "files/starts")
     await_starts(cluster, ["shop"] * 2)
@@ -93,7 +93,7 @@ def test_an_application_does_not_overlook_data_that_was_restored_under_its_name_
     await_starts(cluster, ["shop"] * 2)
 
 
-def test_a_replaced_copy_is_reported_until_it_is_discarded(cluster, tmp_path):
+def test_a_copy_that_was_replaced_on_purpose_is_listed_without_a_warning(cluster, tmp_path):
     old = start_shop(cluster)
     discard = ["data", "discard", "db.1", "old"]
     do(cluster, "down", application(cluster, "shop"))
@@ -103,9 +103,9 @@ def test_a_replaced_copy_is_reported_until_it_is_discarded(cluster, tmp_path):
     middle = folder_of(cluster)
     do(cluster, "data", "restore", "db.1", str(tmp_path / "db.tar"))
     new = folder_of(cluster)
-    await_(lambda: "a copy of db.1 on old is replaced" in do(cluster, "status"), "it warns")
+    await_(lambda: do(cluster, "data").count("old (replaced by a restore or an adoption), last used 20") == 2, "both are listed")
     assert {(copy["condition"], copy["replaced"]) for copy in listing(cluster)["copies"]} == {("outdated", True)}
-    assert "discard" not in do(cluster, "data") + do(cluster, "status")
+    assert "a copy of" not in do(cluster, "data") + do(cluster, "status")
     assert "2 such copies" in do(cluster, *discard, status=6)
     assert cluster.drones[0].call("DELETE", f"/copies/{old.name}?generation=1").status == 409
     do(cluster, *discard, middle.name)
@@ -115,7 +115,7 @@ def test_a_replaced_copy_is_reported_until_it_is_discarded(cluster, tmp_path):
     await_(lambda: listing(cluster)["directories"][0]["condition"] == "missing", "the old copy is the last one")
     assert "--force" in do(cluster, *discard, status=6) and old.exists()
     do(cluster, *discard, "--force")
-    await_(lambda: "a copy of" not in do(cluster, "status"), "the warning is gone")
+    await_(lambda: not listing(cluster)["copies"], "it is deleted")
 
 
 @pytest.mark.parametrize("is_noticed", [True, False])
@@ -136,10 +136,15 @@ def test_the_copy_of_a_machine_that_was_away_at_a_restore_is_protected(start_clu
     (copy,) = await_(lambda: [each for each in listing(cluster)["copies"] if "used_at_ms" in each], "the old copy is listed")
     assert (copy["condition"], copy["used_at_ms"]) == ("replaced", written_s * 1000)
     status, listed = do(cluster, "status"), do(cluster, "data")
-    assert "on first is replaced, and was last used on" in status and "discard" not in status + listed
+    assert "on first is old (replaced by a restore or an adoption), last used" in status and "discard" not in status + listed
     refusal = do(cluster, "data", "discard", "db.1", "first", status=6)
     assert "--force" in refusal and copy["advice"] in refusal and copy["advice"] in listed
 
+    if is_noticed:  # following the advice ends it
+        do(cluster, *advice(listed, "adopt shop/db.1"))
+        await_(lambda: "a copy of" not in do(cluster, "status") + do(cluster, "data"), "no advice is left")
+        assert folder_of(cluster) == folder and len(listing(cluster)["copies"]) == 1
+        return
     do(cluster, *advice(listed, "adopt /old-db.1"))
     assert "shop\nshop" in do(cluster, "run", "-w", "--job", "--name=old-db", "--data", "cat", "$HIVE_DATA/starts")
     assert folder_of(cluster) != folder and not listing(cluster)["copies"]

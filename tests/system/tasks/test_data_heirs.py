@@ -3,7 +3,7 @@
 import pytest
 from cluster import await_
 from data_apps import MIGRATION, WAIT, advice, application, await_starts, await_waiting, do, folder_of, listing, run_alone, starts, store_of
-from programs import start_drone
+from programs import start_drone, verb
 
 pytestmark = pytest.mark.cluster(queen=["--drone-lost", "60s"], drone=["--name", "first"])
 
@@ -19,7 +19,7 @@ def test_data_follows_a_service_into_an_application(cluster, tmp_path):
     shop = application(cluster, "shop", MIGRATION)
     assert "gets a copy of the data db.1" in do(cluster, "apply", shop, *WAIT)
     await_starts(cluster, ["alone", "shop"])
-    assert starts(folder) == ["alone"] and "current, copied for shop/db.1" in do(cluster, "data")
+    assert starts(folder) == ["alone"] and ", copied for shop/db.1" in do(cluster, "data")
     do(cluster, "data", "save", "db.1", str(tmp_path / "db.tar"))  # the name alone means the heir
     await_starts(cluster, ["alone", "shop", "shop"])
     do(cluster, "apply", application(cluster, "blog"))
@@ -72,6 +72,78 @@ def test_a_service_that_returns_waits_if_its_heir_has_used_a_copy(cluster, choic
     assert starts(own)[0] == "alone" and starts(copy)[:2] == ["alone", "preview"]
 
 
+def look(cluster, script="cat starts", *options):
+    """The words that a job without an application prints in the data of db."""
+    result = verb(cluster, "run", "-w", "--job", "--name=db", "--data", *options, "--", "sh", "-c", f'cd "$HIVE_DATA"; {script}')
+    assert result.returncode == 0, result
+    return result.stdout.decode().split()
+
+
+def test_a_job_that_only_reads_leaves_nothing_behind(cluster):
+    shop = application(cluster, "shop", MIGRATION)
+    for count in range(1, 4):
+        applied = do(cluster, "apply", shop, *WAIT)
+        assert "adopt" not in applied and (count == 1 or "migrate: unchanged" in applied)
+        folder = await_starts(cluster, ["shop"] * count)
+        assert owners(cluster) == ["shop"] and list(folder.parent.glob("db.1*")) == [folder]
+        do(cluster, "down", shop)
+        assert look(cluster) == look(cluster, "touch lock; rm lock; cat starts") == ["shop"] * count
+
+
+@pytest.mark.parametrize("change", [
+    "touch new", "rm starts", "chmod +x starts", "mkdir folder",
+    "cp -p starts ../time; echo SHOP > starts; touch -r ../time starts",  # only the contents differ
+])
+def test_an_owner_waits_after_any_change_of_its_copy(cluster, change):
+    shop = application(cluster, "shop")
+    do(cluster, "apply", shop)
+    await_starts(cluster, ["shop"])
+    do(cluster, "down", shop)
+    look(cluster, change)
+    copy = folder_of(cluster)
+    do(cluster, "apply", shop)
+    await_waiting(cluster, "either could be meant")
+    assert copy.exists()
+
+
+def test_a_job_works_on_the_data_of_the_application_that_it_names(cluster):
+    shop = application(cluster, "shop")
+    do(cluster, "apply", shop)
+    await_starts(cluster, ["shop"])
+    do(cluster, "down", shop)
+    look(cluster, "echo job >> starts", "--env", "HIVE_APPLICATION=shop")
+    do(cluster, "apply", shop)
+    await_starts(cluster, ["shop", "job", "shop"])
+    assert owners(cluster) == ["shop"]
+
+
+def test_an_heir_stays_one_when_its_application_is_renamed(cluster, tmp_path):
+    run_alone(cluster)
+    await_starts(cluster, ["alone"])
+    do(cluster, "stop", "--wait", "db")
+    do(cluster, "apply", application(cluster, "shop"))
+    copy = await_starts(cluster, ["alone", "shop"])
+    do(cluster, "down", application(cluster, "shop"))
+    do(cluster, "data", "adopt", "store/db.1", "first", copy.name)
+    do(cluster, "apply", application(cluster, "store"))
+    await_starts(cluster, ["alone", "shop", "store"])
+    do(cluster, "data", "save", "db.1", str(tmp_path / "db.tar"))  # the name alone still means the heir
+    await_starts(cluster, ["alone", "shop", "store", "store"])
+    do(cluster, "down", application(cluster, "store"))
+    run_alone(cluster)
+    do(cluster, *advice(await_waiting(cluster, "store/db.1 has used a copy"), f"adopt /db.1 first {copy.name}"))
+    await_starts(cluster, ["alone", "shop", "store", "store", "alone"])
+
+
+def test_a_renamed_application_names_the_data_that_it_does_not_get(cluster):
+    assert "other data" not in do(cluster, "apply", application(cluster, "shop"))
+    await_starts(cluster, ["shop"])
+    do(cluster, "down", application(cluster, "shop"))
+    assert "other data of this name exists: shop/db.1" in do(cluster, "apply", application(cluster, "store"))
+    await_starts(cluster, ["store"], "store/db.1")
+    assert "other data" not in do(cluster, "apply", application(cluster, "store", "    replicas: 1\n    ports: [sql]\n"))
+
+
 def test_a_single_job_cannot_empty_the_data_of_an_application(cluster, tmp_path):
     path = tmp_path / "shop.yaml"
     path.write_text("name: shop\njobs:\n  dump: {command: [touch, $HIVE_DATA/rows], data: true}\n")
@@ -95,31 +167,6 @@ def test_an_heir_waits_if_there_is_no_room_for_a_copy(start_cluster, tmp_path):
     do(cluster, *advice(await_waiting(cluster, "cannot be copied for it (the data needs 1.9M"), "adopt"))
     do(cluster, "apply", application(cluster, "shop"), *WAIT)
     assert "rows" in do(cluster, "exec", "db", "--", "sh", "-c", 'ls "$HIVE_DATA"') and owners(cluster) == ["shop"]
-
-
-def test_a_backup_restores_both_owners(cluster, start_cluster, tmp_path):
-    run_alone(cluster)
-    await_starts(cluster, ["alone"])
-    do(cluster, "stop", "--wait", "db")
-    do(cluster, "apply", application(cluster, "shop"), *WAIT)
-    await_starts(cluster, ["alone", "shop"])
-    do(cluster, "backup", str(tmp_path / "backups"))
-    restored = start_cluster(queens=1, queen_options=["--restore", str(tmp_path / "backups")])
-    restored.await_drones(start_drone(restored, "--name", "first"))
-    do(restored, "restore", str(tmp_path / "backups"))
-    await_starts(restored, ["alone", "shop", "shop"])
-    assert starts(folder_of(restored, "/db.1")) == ["alone"]
-
-
-def test_a_backup_can_leave_out_the_heir_by_its_listed_name(cluster, tmp_path):
-    run_alone(cluster)
-    await_starts(cluster, ["alone"])
-    do(cluster, "stop", "--wait", "db")
-    do(cluster, "apply", application(cluster, "shop"))
-    await_starts(cluster, ["alone", "shop"])
-    do(cluster, "backup", "--exclude=db.1", str(tmp_path / "backups"), *WAIT[1:])
-    (saved,) = tmp_path.glob("backups/*/*.tar")
-    assert "shop" not in saved.name
 
 
 def test_a_service_waits_if_two_applications_have_its_name(cluster):

@@ -41,7 +41,7 @@ def test_an_old_copy_is_reported_and_used_only_once_it_is_adopted(cluster):
     await_(lambda: other_copies(cluster) == [("old", "outdated")], "the old copy is listed")
     await_(lambda: f"'hive data discard shop/db.1 old {old_folder.name}'" in do(cluster, "data"), "it can be discarded")
     new.terminate()
-    assert "'hive data adopt db.1 old'" in await_waiting(cluster, "on new, which is away, and the copy on old is outdated")
+    assert "'hive data adopt db.1 old'" in await_waiting(cluster, "on new, which is away, and the copy on old is old (another copy was used since)")
     new.start()
     assert await_starts(cluster, ["shop"] * 3) == new_folder and starts(old_folder) == ["shop"]
 
@@ -57,7 +57,7 @@ def test_an_old_copy_is_reported_and_used_only_once_it_is_adopted(cluster):
 def test_a_copy_of_data_in_use_does_not_take_its_place(cluster):
     copy_to_new_drone(cluster)
     cluster.drones[0].terminate()
-    await_waiting(cluster, "the copy on new is torn")
+    await_waiting(cluster, "the copy on new is old (copied while a program had it)")
     do(cluster, "data", "adopt", "db.1", "new")
     await_starts(cluster, ["shop"] * 2)
 
@@ -81,8 +81,9 @@ def test_an_instance_waits_until_the_right_folder_is_back(cluster, tmp_path, con
     spoil(folder)
     before = starts(folder)
     do(cluster, "apply", application(cluster, "shop"))
-    assert "'hive data abandon db.1'" in await_waiting(cluster, f"its data on old is {condition}")
-    assert do(cluster, "data").split()[-1] == condition and starts(folder) == before
+    group = "away" if condition == "missing" else "old"
+    assert "'hive data abandon db.1'" in await_waiting(cluster, f"its data on old is {group} (")
+    assert listing(cluster)["directories"][0]["condition"] == condition and starts(folder) == before
     shutil.rmtree(folder, ignore_errors=True)
     shutil.move(tmp_path / "saved", folder)
     await_starts(cluster, ["shop"] * 2)
