@@ -212,10 +212,24 @@ static const char *find_last_backup(const struct backup *backup, const char *nam
     return found;
 }
 
-/* Moves the entry from "data" to "left_out". The leader knows which owner a name alone means. */
-static void leave_out(struct backup *backup, cJSON *entries, const char *word)
+/* Moves an entry of contents.json from "data" to "left_out". `word` is its name for the user. */
+static void leave_out(struct backup *backup, cJSON *entries, cJSON *entry, const char *word)
 {
-    cJSON *entry, *found = NULL, *left_out = cJSON_GetObjectItemCaseSensitive(backup->contents, "left_out");
+    cJSON *left_out = cJSON_GetObjectItemCaseSensitive(backup->contents, "left_out");
+    const char *last = find_last_backup(backup, json_text(entry, "name"));
+    cJSON_AddStringToObject(entry, "last_backup", last);
+    if (!left_out)
+        left_out = cJSON_AddArrayToObject(backup->contents, "left_out");
+    cJSON_AddItemToArray(left_out, cJSON_DetachItemViaPointer(entries, entry));
+    if (!backup->cli.json)
+        printf("left out %s, which %s%s\n", word,
+               *last ? "was last saved in " : "no backup in this folder has", last);
+}
+
+/* Leaves out the data that --exclude names. The leader knows which owner a name alone means. */
+static void exclude(struct backup *backup, cJSON *entries, const char *word)
+{
+    cJSON *entry, *found = NULL;
     struct data_hold data = {.cli = &backup->cli, .name = word};
     data_hold_look_up(&data);
     char *wanted = full_name(data.record.application, data.record.name);
@@ -223,25 +237,36 @@ static void leave_out(struct backup *backup, cJSON *entries, const char *word)
         if (strcmp(json_text(entry, "name"), wanted) == 0)
             found = entry;
     free(wanted);
-    if (!found) {
+    if (found)
+        leave_out(backup, entries, found, word);
+    else
         cli_fail(HIVE_EXIT_OK, "warning: --exclude %s has no effect: %s", word,
                  *data.error.message ? data.error.message : "it is left out anyway");
-        return;
-    }
-    const char *name = json_text(found, "name"), *last = find_last_backup(backup, name);
-    cJSON_AddStringToObject(found, "last_backup", last);
-    if (!left_out)
-        left_out = cJSON_AddArrayToObject(backup->contents, "left_out");
-    cJSON_AddItemToArray(left_out, cJSON_DetachItemViaPointer(entries, found));
-    if (!backup->cli.json)
-        printf("left out %s, which %s%s\n", word,
-               *last ? "was last saved in " : "no backup in this folder has", last);
+}
+
+/* Records the heir in the entry of an original. Returns false if the original cannot be saved now. It then
+ * fails no backup, because its service has continued with the heir's copy. */
+static bool check_original(const struct backup *backup, cJSON *entry)
+{
+    struct hive_health drone = {0};
+    struct data_hold data = {.cli = &backup->cli, .name = json_text(entry, "name")};
+    if (data_hold_look_up(&data) || !*data.record.heir)
+        return true;
+    cJSON_AddStringToObject(entry, "copied_for", data.record.heir);
+    if (strcmp(data.record.condition, "current") == 0) /* the leader may not have missed the drone yet */
+        cli_get_health(data.record.site.drone, backup->cli.timeout_ms, &drone);
+    bool is_there = *drone.id;
+    hive_health_finish(&drone);
+    if (!is_there)
+        cli_fail(HIVE_EXIT_OK, "warning: %s, of which %s has got a copy, is away", data.name,
+                 data.record.heir);
+    return is_there;
 }
 
 /* Names all data of that drone, so that one more attempt is enough. */
 static void advise_exclusion(const struct backup *backup, const char *drone)
 {
-    char *names = cli_absent_data(&backup->cli, drone);
+    char *names = cli_list_data_of_drone(&backup->cli, drone, true);
     if (names)
         cli_fail(HIVE_EXIT_OK, "to save everything else, add --exclude %s", names);
     free(names);
@@ -286,9 +311,14 @@ static int save_all(struct backup *backup)
         status = save_state(backup);
     cJSON *entries = cJSON_GetObjectItemCaseSensitive(backup->contents, "data");
     for (size_t i = 0; i < backup->excluded.count && !status; i++)
-        leave_out(backup, entries, backup->excluded.items[i]);
-    for (cJSON *entry = entries ? entries->child : NULL; entry && !status; entry = entry->next)
-        status = save_data(backup, entry);
+        exclude(backup, entries, backup->excluded.items[i]);
+    for (cJSON *entry = entries ? entries->child : NULL, *next; entry && !status; entry = next) {
+        next = entry->next;
+        if (check_original(backup, entry))
+            status = save_data(backup, entry);
+        else
+            leave_out(backup, entries, entry, json_text(entry, "name"));
+    }
     char *text = cJSON_Print(backup->contents);
     if (!status)
         status = write_file(backup, BACKUP_CONTENTS, text);

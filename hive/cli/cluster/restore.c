@@ -1,15 +1,18 @@
 /* hive restore: completes a cluster that was started from a backup. Data that the cluster already has is left
- * alone, so the command can be repeated, and a drone that has survived keeps its newer files. */
+ * alone, so the command can be repeated, and a drone that has survived keeps its files. */
 #include <errno.h>
 #include <inttypes.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 
 #include "cli/seek.h"
 #include "cli/tasks/data_hold.h"
 #include "cli/tasks/data_transfers.h"
 #include "client/backup_folder.h"
+#include "client/data_copy.h"
 #include "hive/clock.h"
 #include "hive/memory.h"
+#include "options/words.h"
 
 /* A drone that is healthy now, or the one that had the data of an entry. */
 struct holder {
@@ -219,51 +222,68 @@ static enum hive_exit look_up(const struct restore *restore, const struct entry 
     return status ? cli_fail(status, "%s", hold.error.message) : HIVE_EXIT_OK;
 }
 
-/* The data was moved after the backup, to a drone that has survived. */
-static enum hive_exit refuse_newer(cJSON *page, void *context)
+/* What `refuse_other_copy` needs: the data as the cluster records it, and the command that puts it back. */
+struct choice {
+    struct data_record record;
+    char *command;
+};
+
+/* Fails if a drone has a copy that another cluster has used. That may be the saved cluster, which has moved
+ * the data after the backup, or one that was restored from an older backup. Generations cannot tell which. */
+static enum hive_exit refuse_other_copy(cJSON *page, void *context)
 {
-    const struct data_record *record = context;
+    const struct choice *choice = context;
     const cJSON *row, *rows = hive_json_find(page, "copies");
     cJSON_ArrayForEach(row, rows) {
         struct data_record copy = {0};
         hive_json_read(row, data_record_fields, &copy, NULL);
-        if (strcmp(copy.condition, "newer") == 0 && strcmp(copy.name, record->name) == 0)
-            return cli_fail(
-                HIVE_EXIT_CONFLICT,
-                "%s has a newer copy of %s than the backup: use it with 'hive data adopt %s %s %s', "
-                "and repeat this command",
-                data_site_label(&copy.site), copy.name, copy.name, data_site_label(&copy.site),
-                copy.site.directory);
+        const char *drone = data_site_label(&copy.site);
+        if (strcmp(copy.condition, "newer") == 0 && strcmp(copy.name, choice->record.name) == 0)
+            return cli_fail(HIVE_EXIT_CONFLICT,
+                            "a copy of %s on %s is %s, and may have earlier or later files than the backup. "
+                            "'hive data adopt %s %s %s' takes that copy, and '%s' takes the backup. Neither "
+                            "deletes files. Then repeat this command",
+                            copy.name, drone, data_condition_words(copy.condition, copy.used_at_ms).text,
+                            copy.name, drone, copy.site.directory, choice->command);
     }
     return HIVE_EXIT_OK;
 }
 
 static int put_back(struct restore *restore, const struct entry *entry)
 {
-    struct data_record record = {0};
-    int status = look_up(restore, entry, &record);
+    struct choice choice = {0};
+    const struct data_record *record = &choice.record;
+    struct hive_buffer command = {0};
+    char *path = backup_folder_archive(restore->directory, entry->name);
+    int status = look_up(restore, entry, &choice.record);
+    /* A copy that the user has just adopted is still unmarked. */
+    bool is_current = strcmp(record->condition, "current") == 0 || strcmp(record->condition, "unmarked") == 0;
     /* A machine that was brought back from an image has a current copy, too, but an older one. */
-    bool is_there =
-        strcmp(record.condition, "current") == 0 && record.copy_generation >= entry->least_generation;
+    bool is_there = is_current && record->copy_generation >= MAX(entry->least_generation, 1);
+    const struct data_archive archive = {.name = entry->name,
+                                         .path = path,
+                                         .is_silent = true,
+                                         .site = is_there ? record->site : entry->target->site};
+    hive_buffer_format(&command, "hive data restore %s", entry->name);
+    words_append_quoted(&command, path);
+    words_append_quoted(&command, data_site_label(&archive.site));
+    choice.command = command.data;
     if (!status && !is_there)
-        status = cli_each_page(&restore->cli, "/data?limit=1000", refuse_newer, &record);
-    if (!status && !is_there) {
-        char *path = backup_folder_archive(restore->directory, entry->name);
-        struct data_archive archive = {
-            .name = entry->name, .path = path, .is_silent = true, .site = entry->target->site};
+        status = cli_each_page(&restore->cli, "/data?limit=1000", refuse_other_copy, &choice);
+    if (!status && !is_there)
         status = data_archive_restore(&restore->cli, &archive);
-        record.site = archive.site;
-        free(path);
-    }
-    if (status)
-        return status;
-    cJSON_AddItemToArray(cJSON_GetObjectItemCaseSensitive(restore->report, is_there ? "kept" : "restored"),
-                         cJSON_CreateString(entry->name));
-    if (!restore->cli.json)
-        printf(is_there ? "kept %s on %s, which is at least as new as the backup\n" : "restored %s on %s\n",
-               label_of(entry), data_site_label(&record.site));
+    cJSON *done = cJSON_GetObjectItemCaseSensitive(restore->report, is_there ? "kept" : "restored");
+    cJSON_AddItemToArray(done, cJSON_CreateString(entry->name));
+    if (!status && !restore->cli.json && is_there)
+        printf("kept %s on %s, which is %s; '%s' takes the backup instead\n", label_of(entry),
+               data_site_label(&archive.site),
+               data_condition_words(record->condition, record->used_at_ms).text, command.data);
+    else if (!status && !restore->cli.json)
+        printf("restored %s on %s\n", label_of(entry), data_site_label(&archive.site));
     fflush(stdout);
-    return HIVE_EXIT_OK;
+    hive_buffer_finish(&command);
+    free(path);
+    return status;
 }
 
 static void warn_of_left_out(const struct restore *restore)
@@ -304,6 +324,10 @@ static int restore_all(struct restore *restore)
     restore->directory = backup_folder_find(restore->cli.arguments.items[0], &error);
     if (!restore->directory || read_contents(restore, &error))
         return cli_fail(HIVE_EXIT_FAILED, "%s", error.message);
+    char *other = backup_folder_describe_other_data(restore->directory);
+    if (other)
+        cli_fail(HIVE_EXIT_OK, "warning: %s", other);
+    free(other);
     int status = check_cluster(restore);
     if (!status)
         status = choose_drones(restore);

@@ -2,12 +2,15 @@
  * stays. So a wrong or damaged file costs nothing. */
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "base/parse.h"
 #include "cli/tasks/data_hold.h"
 #include "cli/tasks/data_transfers.h"
 #include "cli/tasks/drones.h"
+#include "client/backup_folder.h"
 #include "hive/file.h"
 #include "hive/memory.h"
 
@@ -71,6 +74,8 @@ static enum hive_exit restore(struct data_hold *hold, const struct data_archive 
         result = upload(file, archive->path, target, &hold->error);
     if (result)
         return data_hold_status(hive_error_prefix(&hold->error, result, "%s is unchanged", hold->name));
+    hold->keeps_heir = archive->is_silent && *previous.heir;
+    hold->generation = hold->keeps_heir ? previous.generation : 0;
     enum hive_exit status = data_hold_switch(hold, &target->site);
     if (!status)
         status = data_hold_await_start(hold);
@@ -103,6 +108,42 @@ int data_archive_restore(const struct cli *cli, const struct data_archive *archi
     return data_hold_finish(&hold, status);
 }
 
+/* Finds the right file for a restore that names no application, such as that of db.1 from BACKUP/db.1.tar.
+ * That file has the data of /db.1, which may be an original that its service had left behind. If the backup
+ * has the data of the owner that db.1 means, `*path` becomes that file, and the caller frees it. Otherwise,
+ * an original is refused, since the user may want either its rows or those of its heir. */
+static enum hive_exit choose_file(const struct cli *cli, const struct data_archive *archive, char **path)
+{
+    struct data_hold data = {.cli = cli, .name = archive->name};
+    char *given = hive_strdup(archive->path), *plain = hive_format("/%s", archive->name);
+    const char *directory = dirname(given);
+    char *plain_file = backup_folder_archive(directory, plain);
+    const char *slash = strrchr(archive->path, '/');
+    bool is_plain = strcmp(slash ? slash + 1 : archive->path, strrchr(plain_file, '/') + 1) == 0;
+    cJSON *contents = is_plain && !data_hold_look_up(&data) ? backup_folder_read(directory, NULL) : NULL;
+    char *owner = hive_format("%s/%s", data.record.application, archive->name);
+    const char *heir = json_text(backup_folder_find_entry(contents, plain), "copied_for");
+    enum hive_exit status = HIVE_EXIT_OK;
+    if (*data.record.application && backup_folder_find_entry(contents, owner)) {
+        *path = backup_folder_archive(directory, owner);
+        cli_fail(HIVE_EXIT_OK, "%s means %s, so its file is %s", archive->name, owner, *path);
+    } else if (*heir) {
+        char *heirs_file = backup_folder_archive(directory, heir);
+        status =
+            cli_fail(HIVE_EXIT_CONFLICT,
+                     "%s has the files that %s had left behind, and those of %s were in use: restore %s, or "
+                     "write the full name %s to get the earlier files",
+                     archive->path, plain, heir, heirs_file, owner);
+        free(heirs_file);
+    }
+    cJSON_Delete(contents);
+    free(owner);
+    free(plain_file);
+    free(plain);
+    free(given);
+    return status;
+}
+
 int cli_data_restore(const struct cli *cli)
 {
     struct data_archive archive = {.name = cli->arguments.items[1], .path = cli->arguments.items[2]};
@@ -114,5 +155,12 @@ int cli_data_restore(const struct cli *cli)
         return cli_fail(HIVE_EXIT_USAGE, "with -, the archive comes from standard input: redirect that");
     if (cli->arguments.count > 3)
         status = cli_find_open_drone(cli, cli->arguments.items[3], &archive.site);
-    return status ? (int)status : data_archive_restore(cli, &archive);
+    char *path = NULL;
+    if (!status && !strchr(archive.name, '/'))
+        status = choose_file(cli, &archive, &path);
+    if (path)
+        archive.path = path;
+    int exit_status = status ? (int)status : data_archive_restore(cli, &archive);
+    free(path);
+    return exit_status;
 }

@@ -15,7 +15,7 @@ int cli_data_discard(const struct cli *cli, const char *directory, bool is_force
 struct data_archive {
     /* Of the data, and of the file or "-". */
     const char *name, *path;
-    /* Only errors are printed. */
+    /* It is part of a whole backup or restore, so only errors are printed. */
     bool is_silent;
     /* A save sets both. A restore goes to this drone; if it is empty, to the one that has the data. */
     struct data_site site;

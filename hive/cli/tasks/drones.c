@@ -141,15 +141,18 @@ static enum hive_exit find_lost(const struct cli *cli, const char *word, char fo
     return HIVE_EXIT_OK;
 }
 
-char *cli_absent_data(const struct cli *cli, const char *address)
+char *cli_list_data_of_drone(const struct cli *cli, const char *address, bool only_absent)
 {
     struct hive_buffer names = {0};
-    cJSON *list = cli_get_pages(cli, "/data?limit=1000", "directories", &(enum hive_exit){0});
+    struct cli asker = *cli;
+    asker.harmless_problem = "not-found"; /* queens of 1.0.0 have no data */
+    cJSON *list = cli_get_pages(&asker, "/data?limit=1000", "directories", &(enum hive_exit){0});
     const cJSON *entry, *entries = hive_json_find(list, "directories");
     cJSON_ArrayForEach(entry, entries) {
         struct data_record data = {0};
         hive_json_read(entry, data_record_fields, &data, NULL);
-        if (strcmp(data.site.drone, address) == 0 && strcmp(data.condition, "current") != 0)
+        bool is_absent = strcmp(data.condition, "current") != 0 && !*data.heir;
+        if (strcmp(data.site.drone, address) == 0 && (is_absent || !only_absent))
             hive_buffer_format(&names, "%s%s", names.size ? "," : "", data.name);
     }
     cJSON_Delete(list);
@@ -167,7 +170,7 @@ static enum hive_exit forget(struct cli *cli, const char *word)
     cli->check_with = "hive status";
     cJSON_Delete(cli_call_json(cli, call, NULL, &exit_status));
     free(path);
-    char *names = exit_status == HIVE_EXIT_OK ? cli_absent_data(cli, address) : NULL;
+    char *names = exit_status == HIVE_EXIT_OK ? cli_list_data_of_drone(cli, address, true) : NULL;
     if (names)
         cli_fail(
             HIVE_EXIT_OK,
@@ -371,11 +374,18 @@ static enum hive_exit wait_until_drained(struct drones *drones, const struct dro
                     label, (double)cli->timeout_ms / 1000, now.progress);
 }
 
-/* Drains a drone, or ends that. */
-static enum hive_exit drain(const struct drones *drones, const char *address)
+/* Drains a drone and names the data that stays on it, or ends a drain. */
+static enum hive_exit drain(const struct drones *drones, const struct drone_row *drone)
 {
     enum hive_exit exit_status;
-    char *path = cli_path("/drones/", address, drones->force ? "/drain?force=1" : "/drain");
+    bool is_silent = drones->undo || drones->cli.quiet;
+    char *names = is_silent ? NULL : cli_list_data_of_drone(&drones->cli, drone->address, false);
+    if (names)
+        cli_fail(HIVE_EXIT_OK,
+                 "this data stays on %s: %s. If the machine will not return, first use 'hive data move'",
+                 drone_label(drone->name, drone->hostname, drone->address), names);
+    free(names);
+    char *path = cli_path("/drones/", drone->address, drones->force ? "/drain?force=1" : "/drain");
     struct hive_call call = {.method = drones->undo ? "DELETE" : "POST", .path = path, .is_keyed = true};
     cJSON_Delete(cli_call_json(&drones->cli, call, NULL, &exit_status));
     free(path);
@@ -397,7 +407,7 @@ static enum hive_exit drain_all(struct drones *drones)
     for (size_t i = 0; i < count && exit_status == HIVE_EXIT_OK; i++)
         exit_status = require_drone(&drones->cli, words[i], &rows[i]); /* a wrong name changes nothing */
     for (size_t i = 0; i < count && exit_status == HIVE_EXIT_OK; i++)
-        exit_status = drain(drones, rows[i].address);
+        exit_status = drain(drones, &rows[i]);
     drones->cli.deadline_ms = deadline_ms;
     drones->cli.reports_outage = true;
     for (size_t i = 0; i < count && exit_status == HIVE_EXIT_OK && drones->wait; i++)

@@ -8,8 +8,8 @@
 /* The drone with this name, host name or address, unless it is drained. Errors are printed. */
 enum hive_exit cli_find_open_drone(const struct cli *cli, const char *word, struct data_site *site);
 
-/* The names of the data that should be on this drone, but is not reported there, with commas; or NULL. The
- * caller owns them. */
-char *cli_absent_data(const struct cli *cli, const char *address);
+/* Returns the names of the data whose place is this drone, with commas, or NULL. The caller frees them. With
+ * `only_absent`, these are the names that fail a backup, because the drone does not report their data. */
+char *cli_list_data_of_drone(const struct cli *cli, const char *address, bool only_absent);
 
 #endif

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "hive/file.h"
 #include "hive/memory.h"
 #include "options/words.h"
@@ -94,6 +95,55 @@ cJSON *backup_folder_read(const char *directory, struct hive_error *error)
     hive_buffer_finish(&text);
     free(path);
     return contents;
+}
+
+const cJSON *backup_folder_find_entry(const cJSON *contents, const char *name)
+{
+    const cJSON *entry, *entries = hive_json_find(contents, "data");
+    cJSON_ArrayForEach(entry, entries)
+        if (strcmp(json_text(entry, "name"), name) == 0)
+            return entry;
+    return NULL;
+}
+
+/* Returns the full name of data that the backup `other` has and `own` lacks, or NULL. Data that its own
+ * cluster has deleted does not count. */
+static const char *find_lacking(const cJSON *own, const cJSON *other)
+{
+    const cJSON *entry, *entries = hive_json_find(other, "data");
+    if (strcmp(json_text(own, "cluster"), json_text(other, "cluster")) == 0)
+        return NULL;
+    cJSON_ArrayForEach(entry, entries)
+        if (!backup_folder_find_entry(own, json_text(entry, "name")))
+            return json_text(entry, "name");
+    return NULL;
+}
+
+char *backup_folder_describe_other_data(const char *backup)
+{
+    struct hive_strings names = {0};
+    char *directory = backup_folder_find(backup, NULL), *sentence = NULL;
+    char *folder = directory ? realpath(directory, NULL) : NULL;
+    cJSON *own = folder ? backup_folder_read(folder, NULL) : NULL;
+    if (own) {
+        *strrchr(folder, '/') = '\0';
+        backup_folder_list(folder, &names);
+    }
+    for (size_t i = names.count; i > 0 && !sentence; i--) {
+        char *path = hive_format("%s/%s", folder, names.items[i - 1]);
+        cJSON *other = backup_folder_read(path, NULL);
+        const char *name = find_lacking(own, other);
+        if (name)
+            sentence = hive_format("this backup has no data %s, but %s of another cluster has",
+                                   name + (*name == '/'), path);
+        cJSON_Delete(other);
+        free(path);
+    }
+    hive_strings_finish(&names);
+    cJSON_Delete(own);
+    free(folder);
+    free(directory);
+    return sentence;
 }
 
 char *backup_folder_archive(const char *directory, const char *name)

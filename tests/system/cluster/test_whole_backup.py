@@ -9,7 +9,7 @@ import subprocess
 
 import pytest
 from cluster import HIVE, PATIENCE_S, SLOWNESS, await_
-from data_apps import WAIT, application, await_waiting, do
+from data_apps import WAIT, advice, application, await_waiting, do
 from hosts import needs_hosts, open_network
 from programs import start_drone, verb
 
@@ -116,6 +116,43 @@ def test_a_drone_from_an_older_disk_image_gets_the_data_of_the_backup(shop, star
     new.await_drones()
     assert "restored db.1" in do(new, "restore", str(tmp_path / "backups"))
     assert (files.parents[1] / new.request("GET", "/data/db.1").json()["directory"] / "files/table").exists()
+
+
+@pytest.mark.parametrize("choice", ["restore", "adopt"])
+def test_the_data_of_a_backup_that_was_restored_by_mistake_is_not_taken_for_newer(shop, start_cluster, tmp_path, choice):
+    folder = tmp_path / "backups"
+    for day in ("Monday", "Friday"):
+        (shop.files() / "table").write_text(day)
+        shop.do("backup", folder)
+    monday, friday = backups(folder)
+    shop.cluster.stop()
+    mistaken = Shop(start_cluster, monday)
+    mistaken.do("restore", monday)
+    assert advice(mistaken.do("restore", friday), "restore")[3] == str(friday / "db.1.tar")
+    mistaken.cluster.stop()
+
+    new = start_cluster(queens=1, queen_options=[f"--restore={friday}"])
+    new.add_drone("--allow=exec", "--label=disk=fast", f"--data-dir={mistaken.root}/data2")
+    new.await_drones()
+    await_(lambda: new.request("GET", "/data").json()["copies"], "the drone has reported its copy")
+    question = do(new, "restore", str(friday), status=6)
+    assert "newer" not in question
+    do(new, *advice(question, choice))
+    do(new, "restore", str(friday))
+    mistaken.cluster = new
+    assert (mistaken.files() / "table").read_text() == {"restore": "Friday", "adopt": "Monday"}[choice]
+    assert "a copy of" not in do(new, "status")
+
+
+def test_a_restore_names_the_data_that_only_another_cluster_has_saved(shop, start_cluster, tmp_path):
+    folder = tmp_path / "backups"
+    shop.do("backup", folder)
+    do(start_cluster(queens=1), "backup", str(folder))
+    real, _ = backups(folder)
+    sentence = f"this backup has no data db.1, but {real} of another cluster has"
+    new = start_cluster(queens=1, queen_options=[f"--restore={folder}"])
+    assert sentence in new.queens[0].log_text() and sentence in do(new, "restore", str(folder))
+    assert "another cluster" not in Shop(start_cluster, real).do("restore", real)
 
 
 def test_a_backup_that_fails_adds_nothing_and_deletes_nothing(shop, tmp_path):

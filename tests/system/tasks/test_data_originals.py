@@ -1,0 +1,86 @@
+"""Backups, restores and drains of a service that has moved into an application, and has left an original behind."""
+
+import json
+
+import pytest
+from cluster import await_
+from data_apps import WAIT, advice, application, await_starts, await_waiting, do, folder_of, run_alone, starts
+from programs import start_drone
+
+pytestmark = pytest.mark.cluster(queen=["--drone-lost", "60s"], drone=["--name", "first"])
+
+
+@pytest.fixture(autouse=True)
+def move_into_shop(cluster):
+    run_alone(cluster)
+    await_starts(cluster, ["alone"])
+    do(cluster, "stop", "--wait", "db")
+    do(cluster, "apply", application(cluster, "shop"))
+    await_starts(cluster, ["alone", "shop"])
+
+
+def back_up(cluster, tmp_path, *options):
+    """Returns the directory of the backup."""
+    do(cluster, "backup", str(tmp_path / "backups"), *options)
+    return max((tmp_path / "backups").glob("0*"))
+
+
+def restore_all(start_cluster, backup):
+    restored = start_cluster(queens=1, queen_options=["--restore", str(backup)])
+    restored.await_drones(start_drone(restored, "--name", "first"))
+    do(restored, "restore", str(backup))
+    return restored
+
+
+def test_a_backup_restores_both_owners_and_the_original_stays_one(cluster, start_cluster, tmp_path):
+    do(cluster, "down", application(cluster, "shop"))
+    restored = restore_all(start_cluster, back_up(cluster, tmp_path))
+    assert starts(folder_of(restored)) == ["alone", "shop"] and starts(folder_of(restored, "/db.1")) == ["alone"]
+    run_alone(restored)
+    await_waiting(restored, "shop/db.1 has used a copy")
+
+
+def test_a_backup_can_leave_out_the_heir_by_its_listed_name(cluster, tmp_path):
+    (saved,) = back_up(cluster, tmp_path, "--exclude=db.1").glob("*.tar")
+    assert "shop" not in saved.name
+
+
+def test_the_name_alone_restores_the_rows_that_were_in_use(cluster, tmp_path):
+    do(cluster, "down", application(cluster, "shop"))
+    original = str(back_up(cluster, tmp_path) / "db.1.tar")
+    (folder_of(cluster) / "files/starts").write_text("mistake")
+    assert "shop+db.1.tar" in do(cluster, "data", "restore", "db.1", original)
+    assert starts(folder_of(cluster)) == ["alone", "shop"]
+    do(cluster, "data", "restore", "shop/db.1", original)
+    assert starts(folder_of(cluster)) == ["alone"]
+
+
+def test_an_original_is_not_restored_for_another_owner_by_its_name_alone(cluster, tmp_path):
+    do(cluster, "down", application(cluster, "shop"))
+    original = str(back_up(cluster, tmp_path) / "db.1.tar")
+    do(cluster, "data", "adopt", "store/db.1", "first", folder_of(cluster).name)
+    assert "shop+db.1.tar" in do(cluster, "data", "restore", "db.1", original, status=6)
+    assert starts(folder_of(cluster)) == ["alone", "shop"]
+
+
+def test_an_original_on_a_retired_machine_fails_no_backup(cluster, start_cluster, tmp_path):
+    first = cluster.drones[0]
+    cluster.await_drones(start_drone(cluster, "--name", "second"))
+    do(cluster, "data", "move", "db.1", "second")
+    last = back_up(cluster, tmp_path)
+    assert "this data stays on first: /db.1." in do(cluster, "drain", "first", *WAIT)
+    first.terminate()
+    backup = back_up(cluster, tmp_path, "--keep=1")
+    (left_out,) = json.loads((backup / "contents.json").read_text())["left_out"]
+    assert (left_out["name"], left_out["last_backup"]) == ("/db.1", last.name) and last.exists()
+
+    restored = restore_all(start_cluster, backup)
+    await_(lambda: len(starts(folder_of(restored))) == 5, "the heir has started on the restored files")
+    assert "data" not in do(restored, "status")
+    back_up(restored, tmp_path)
+    do(restored, "down", application(restored, "shop"))
+    run_alone(restored)
+    reason = await_waiting(restored, "shop/db.1 has used a copy")
+    assert "its own" not in reason
+    do(restored, *advice(reason, "adopt"))
+    await_(lambda: starts(folder_of(restored))[-2:] == ["shop", "alone"], "the service continues with the rows of the heir")
