@@ -149,7 +149,7 @@ const struct api_document api_documents[] = {
     {"Transfer", .table = transfer_status_fields, .is_whole = true},
     {"CopyPage", .fields = "digest text, copies [Copy], more flag"},
     {"Mark", .fields = "cluster text, term int, copy Copy, seen? Copy, new? flag, starting? flag, "
-                       "for_container? flag, clone? flag, compare? flag, store? text"},
+                       "for_container? flag, clone? flag, only_compare? flag, store? text"},
     {"Listener", .fields = "address text, name text, targets [text], backups [text]"},
     {"PortTable",
      .fields = "cluster text, term int, index int, digest text, listeners [Listener], detail text"},
@@ -254,7 +254,7 @@ const struct api_meaning api_meanings[] = {
     {"copies", "On the last page of data: all other copies. Of a drone: its own"},
     {"created_index", "The log index at which the data began empty; 0: not known"},
     {"copy", "As it is to be"},
-    {"compare", "With clone: the directory exists, and must still have the files that were seen"},
+    {"only_compare", "With clone: the directory exists, and must still have the files that were seen"},
     {"clone", "Instead of a mark: the directory is to become a copy of the files that were seen"},
     {"copied_for", "The owner that has got a copy of this data, which has not been used since"},
     {"OtherCopy.replaced", "The current copy may lack writes that this one has"},

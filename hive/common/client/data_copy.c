@@ -42,7 +42,7 @@ const struct hive_json_field data_mark_fields[] = {
     {"starting", HIVE_JSON_FLAG, MARK(is_starting)},
     {"for_container", HIVE_JSON_FLAG, MARK(is_for_container)},
     {"clone", HIVE_JSON_FLAG, MARK(is_clone)},
-    {"compare", HIVE_JSON_FLAG, MARK(is_comparison)},
+    {"only_compare", HIVE_JSON_FLAG, MARK(is_comparison)},
     {"store", HIVE_JSON_TEXT, MARK(store)},
     {0},
 };

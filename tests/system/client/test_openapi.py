@@ -25,6 +25,7 @@ UNSEEN |= {("Outcome", "restarts")}  # only after a time without a leader
 UNSEEN |= {("Data", "stranded"), ("Outcome", "empty_data")}  # see test_shortfalls.py
 UNSEEN |= {("Data", "copied_for"), ("OtherCopy", "replaced")}  # see test_data_heirs.py and test_data_doubts.py
 UNSEEN |= {("Registered", "pass_digest"), ("Registered", "second_pass_digest")}  # only with TLS
+UNSEEN |= {("Mark", "only_compare"), ("Data", "used_at_ms")}  # only for an heir; only once the drone has measured the copy
 UNSEEN |= {("Released", "awaited_drone")}  # only after a restore
 UNSEEN |= {("DroneHealth", "hostname")}  # not on loopback
 UNSEEN |= {("Allowed", "unreached")}  # it depends on the time of a probe
