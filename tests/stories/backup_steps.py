@@ -1,9 +1,8 @@
 """Steps in which the user makes a backup, or restores one."""
 
-import copy
-
 from shell import Wrong
 from step import step
+from user import BLOG
 
 
 @step(weight=2)
@@ -39,10 +38,19 @@ def undo_restore(user):
     user.expect_rows(rows)
 
 
+@step(lambda known: known.blog_rows is not None, weight=2)
+def restore_into_other_application(user):
+    """The blog gets the rows that the database had in the last backup."""
+    backup = user.older_backup()
+    user.locate(BLOG)
+    user.restore_data(backup, [f"{backup.known.owner}+db.1.tar", "db.1.tar"])
+    user.known.blog_rows = list(backup.known.rows)
+
+
 def restore_cluster(user, backup, path):
     user.shell.run(user.launch_command(restore=path))
     user.shell.run(f"hive restore {path}")
-    user.known = copy.deepcopy(backup.known)
+    user.return_to(backup)
 
 
 @step()
@@ -77,6 +85,14 @@ def restore_with_surviving_drones(user, backup):
     return user.shell.attempt(f"hive restore {backup.directory}")
 
 
+@step(lambda known: known.has_first_drones)
+def lose_queen(user):
+    """The queen is lost, and the cluster is restored. The drones have survived, and keep the row that the backup lacks."""
+    backup = user.back_up()
+    user.write_row()
+    restore_with_surviving_drones(user, backup).require_success()
+
+
 @step()
 def restore_wrong_day_first(user):
     """Monday's backup is restored by mistake, and then Friday's, on the same drones. Hive may offer both, and the user takes Friday's."""
@@ -93,4 +109,4 @@ def restore_wrong_day_first(user):
         user.shell.paste(result, offers[0]).require_success()
         result = user.shell.attempt(f"hive restore {friday.directory}")
     result.require_success()
-    user.known = copy.deepcopy(friday.known)
+    user.return_to(friday)

@@ -21,11 +21,17 @@ def interrupt_move(user):
     user.shell.run("hive data move $data $there")
 
 
+def add_successor(user):
+    """Adds the drone that will replace that of the database, and returns the name of the old one."""
+    user.shell.run("launcher add drone")
+    user.known.has_first_drones = False
+    return user.choose_drones()
+
+
 @step(weight=2)
 def retire_machine(user):
     """The drone of the database is replaced as the manual says. Data that the user does not want stays on it. Backups go on."""
-    user.shell.run("launcher add drone")
-    here = user.choose_drones()
+    here = add_successor(user)
     for owner, name in user.wanted_data():
         user.locate(owner, name)
         user.shell.run("[ $drone != $here ] || hive data move $data $there")
@@ -46,8 +52,7 @@ def retire_machine(user):
 def lose_machine(user):
     """The drone of the database is lost for good, and the user restores its data on another one, as the manual says."""
     backup = user.older_backup(lambda backup: user.wanted_data(backup.known) == user.wanted_data())
-    user.shell.run("launcher add drone")
-    here = user.choose_drones()
+    here = add_successor(user)
     user.shell.run("launcher kill $here")
     user.restore_database(backup, "$there")
     for owner, name in user.wanted_data()[1:]:

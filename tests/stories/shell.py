@@ -20,6 +20,7 @@ PRELUDE = """(
 set -m; cd "$(mktemp -d)" || exit
 export PATH={programs}:$PATH HIVE_STORY=$PWD XDG_STATE_HOME=$PWD/state XDG_CONFIG_HOME=$PWD/config
 trap 'launcher stop' EXIT
+pause() {{ [ $SECONDS -lt {limit} ] || exit; sleep 0.2; }}
 printed() {{ grep -o "'hive [^']*'" said | tr -d "'" | sed -n "$1p"; }}"""
 POSTLUDE = ")"
 
@@ -88,7 +89,7 @@ class Shell:
         inherited = {name: value for name, value in os.environ.items() if not name.startswith("HIVE_") or name == "HIVE_TEST"}
         self.environment = dict(inherited, PATH=f"{programs}:{os.environ['PATH']}", HIVE_STORY=self.home, HIVE_TLS_CA="",
                                 XDG_STATE_HOME=f"{self.home}/state", XDG_CONFIG_HOME=f"{self.home}/config")
-        self.lines = [PRELUDE.format(programs=shlex.quote(programs))]
+        self.lines = [PRELUDE.format(programs=shlex.quote(programs), limit=PATIENCE_S)]
 
     def close(self):
         kill_processes_with("HIVE_STORY", self.home)
@@ -131,7 +132,7 @@ class Shell:
 
     def repeat(self, command):
         """Repeats a command until it succeeds."""
-        self.lines.append(f"until {command}; do sleep 0.2; done")
+        self.lines.append(f"SECONDS=0; until {command}; do pause; done")
         deadline, pause = time.monotonic() + PATIENCE_S, 0.1
         while (result := self.peek(command)).status:
             if time.monotonic() > deadline:

@@ -32,6 +32,7 @@ class Knowledge:
     schema: int = 0  # the version of the file's migration; 0 if it has none
     rows: list = dataclasses.field(default_factory=list)
     blog_rows: list = None  # None while there is no blog
+    has_first_drones: bool = True  # d1 and d2, as in a new cluster
     changes: int = 0  # how often the rows have changed
     left_at: dict = dataclasses.field(default_factory=dict)  # for each former owner, `changes` when its service was stopped
 
@@ -185,6 +186,10 @@ class User:
         self.shell.run("hive backup backups --keep 3")
         self.last_backup = Backup(self.newest_backup(), copy.deepcopy(self.known))
         return self.last_backup
+
+    def return_to(self, backup):
+        """Notes that a new cluster was restored from this backup."""
+        self.known = dataclasses.replace(copy.deepcopy(backup.known), has_first_drones=True)
 
     def files(self, pattern):
         return list(pathlib.Path(self.shell.home).glob(pattern))
