@@ -343,16 +343,17 @@ size_t timeline_terms(const struct timeline *timeline, int64_t until_ms, struct 
     return count;
 }
 
-/* A leader that was cut off notices that only after the others have elected its successor. */
-static bool is_overtaken(const struct timeline *timeline, const struct span *attempt)
+/* True if the span is the first candidacy in its term. Pre-votes and later candidates can follow the win, as
+ * those of a leader that was cut off do, so they begin no election. */
+static bool begins_term(const struct timeline *timeline, const struct span *span)
 {
-    for (size_t i = 0; attempt->state == TIMELINE_PRE_VOTE && i < timeline->count; i++) {
+    for (size_t i = 0; span->state == TIMELINE_CANDIDATE && i < timeline->count; i++) {
         const struct spans *roles = &timeline->rows[i].roles;
-        for (size_t j = 0; j < roles->count && roles->items[j].from_ms <= attempt->from_ms; j++)
-            if (roles->items[j].state == TIMELINE_LEADER && roles->items[j].term > attempt->term)
-                return true;
+        for (size_t j = 0; j < roles->count && roles->items[j].from_ms < span->from_ms; j++)
+            if (roles->items[j].state == TIMELINE_CANDIDATE && roles->items[j].term >= span->term)
+                return false;
     }
-    return false;
+    return span->state == TIMELINE_CANDIDATE;
 }
 
 static int64_t nearest_election(const struct timeline *timeline, int64_t unix_ms, bool is_before)
@@ -362,11 +363,10 @@ static int64_t nearest_election(const struct timeline *timeline, int64_t unix_ms
         const struct spans *roles = &timeline->rows[i].roles;
         for (size_t j = 0; j < roles->count; j++) {
             int64_t from_ms = roles->items[j].from_ms;
-            if (roles->items[j].state < TIMELINE_PRE_VOTE ||
-                (is_before ? from_ms >= unix_ms : from_ms <= unix_ms))
+            if (is_before ? from_ms >= unix_ms : from_ms <= unix_ms)
                 continue;
             bool is_nearer = nearest_ms == 0 || (is_before ? from_ms > nearest_ms : from_ms < nearest_ms);
-            if (is_nearer && !is_overtaken(timeline, &roles->items[j]))
+            if (is_nearer && begins_term(timeline, &roles->items[j]))
                 nearest_ms = from_ms;
         }
     }

@@ -198,22 +198,6 @@ static void step(struct playback *playback, struct ui *ui, enum seek_kind kind, 
     playback_go(playback, ui, to_ms);
 }
 
-/* The nearest election, or the end of one that nobody has won; 0: there is none. */
-static int64_t nearest_election(const struct model *known, int64_t from_ms, bool is_before)
-{
-    int64_t nearest_ms = is_before ? timeline_election_before(&known->timeline, from_ms)
-                                   : timeline_election_after(&known->timeline, from_ms);
-    for (size_t i = 0; i < known->story.count; i++) {
-        const struct hive_event *event = &known->story.items[i];
-        int64_t time_ms = event->time_us / 1000;
-        if (event->kind != HIVE_EVENT_NOBODY_WON || (is_before ? time_ms >= from_ms : time_ms <= from_ms))
-            continue;
-        if (nearest_ms == 0 || (is_before ? time_ms > nearest_ms : time_ms < nearest_ms))
-            nearest_ms = time_ms;
-    }
-    return nearest_ms;
-}
-
 static void seek_election(struct playback *playback, struct ui *ui, bool is_before)
 {
     const struct model *model = playback_model(playback);
@@ -227,8 +211,12 @@ static void seek_election(struct playback *playback, struct ui *ui, bool is_befo
     /* The two clocks differ by a little. So an election that is shown is not searched by time again. */
     if (playback->is_past && playback->election_ms && passed_ms >= 0 && passed_ms <= again_ms)
         from_ms = playback->election_ms;
-    int64_t start_ms = nearest_election(known, from_ms, is_before);
+    int64_t start_ms = is_before ? timeline_election_before(&known->timeline, from_ms)
+                                 : timeline_election_after(&known->timeline, from_ms);
     int64_t to_ms = start_ms + PLAYBACK_ELECTION_MS - offset_ms;
+    int64_t next_ms = timeline_election_after(&known->timeline, start_ms);
+    if (next_ms && next_ms - offset_ms <= to_ms) /* by then, the screen would show the next election */
+        to_ms = next_ms - offset_ms - 1;
     if (start_ms == 0 || to_ms < first_ms(playback) || to_ms > last_ms(playback) + PLAYBACK_ELECTION_MS) {
         ui_set_status(ui, playback->live, EVENT_INFO, "no %s election%s", is_before ? "earlier" : "later",
                       is_before && start_ms ? " in the history" : "");

@@ -141,9 +141,9 @@ TEST(candidates_in_a_row_are_one_election)
 {
     struct timeline timeline = {0};
     answer(&timeline, Q1, 10000, 7, 10000,
-           TRANSITIONS({1000, 1, HIVE_RAFT_CANDIDATE, "", 0}, {1300, 2, HIVE_RAFT_CANDIDATE, "", 0},
-                       {1700, 3, HIVE_RAFT_CANDIDATE, "", 0}, {1800, 3, HIVE_RAFT_LEADER, "", 0},
-                       {9000, 4, HIVE_RAFT_CANDIDATE, "", 0}));
+           TRANSITIONS({0, 0, HIVE_RAFT_FOLLOWER, "", 0}, {1000, 1, HIVE_RAFT_CANDIDATE, "", 0},
+                       {1300, 2, HIVE_RAFT_CANDIDATE, "", 0}, {1700, 3, HIVE_RAFT_CANDIDATE, "", 0},
+                       {1800, 3, HIVE_RAFT_LEADER, "", 0}, {9000, 4, HIVE_RAFT_CANDIDATE, "", 0}));
     assert_true(timeline_election_before(&timeline, START + 10000) == START + 9000);
     assert_true(timeline_election_before(&timeline, START + 9000) == START + 1000);
     assert_true(timeline_election_before(&timeline, START + 1000) == 0);
@@ -160,8 +160,8 @@ TEST(a_win_ends_an_election)
            TRANSITIONS({1000, 1, HIVE_RAFT_CANDIDATE, "", 0}, {1000, 1, HIVE_RAFT_LEADER, "", 0},
                        {1400, 1, HIVE_RAFT_FOLLOWER, "", 0}, {2200, 4, HIVE_RAFT_CANDIDATE, "", 0}));
     answer(&timeline, Q2, 10000, 8, 10000,
-           TRANSITIONS({1500, 2, HIVE_RAFT_CANDIDATE, "", 0}, {1700, 3, HIVE_RAFT_CANDIDATE, "", 0},
-                       {1700, 3, HIVE_RAFT_LEADER, "", 0}));
+           TRANSITIONS({0, 1, HIVE_RAFT_FOLLOWER, "", 0}, {1500, 2, HIVE_RAFT_CANDIDATE, "", 0},
+                       {1700, 3, HIVE_RAFT_CANDIDATE, "", 0}, {1700, 3, HIVE_RAFT_LEADER, "", 0}));
     assert_int_equal(timeline_election_before(&timeline, START + 10000), START + 2200);
     assert_int_equal(timeline_election_before(&timeline, START + 2200), START + 1500);
     assert_int_equal(timeline_election_before(&timeline, START + 1500), START + 1000);
