@@ -792,7 +792,7 @@ static void judge_working(const struct model *model, const struct summary *summa
             awaited->name);
     else if (summary->spare == 0 && !is_complete)
         set(diagnosis, SEVERITY_WARNING, "AT RISK", "one more failure %s all writes",
-            summary->queens_unseen ? "may stop" : "stops");
+            summary->queens_unseen || model->has_cut_links ? "may stop" : "stops");
     else if (!is_complete)
         set(diagnosis, SEVERITY_WARNING, "DEGRADED", "the cluster survives %d more failure%s", summary->spare,
             plural);

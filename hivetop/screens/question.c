@@ -161,7 +161,8 @@ static void warn(const struct view *view, char *text, size_t bytes)
         snprintf(text, bytes, "No majority %s: only %d of %d %ss",
                  action->kind == ACTION_RESTART ? "until it is back" : "will be left", count_left(view),
                  summary->queens, model_system(view->model)->member);
-    else if (summary->leader && action_names_node(action, summary->leader->name) && unseats)
+    else if (summary->leader && action_names_node(action, summary->leader->name) && unseats &&
+             summary->spare > 0)
         snprintf(text, bytes, "%.60s is the leader: the others will elect a new one",
                  action->is_on_several ? summary->leader->name : "It");
     else if (summary->leader && is_isolation && node && node->condition == CONDITION_DOWN)
