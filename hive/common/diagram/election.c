@@ -51,21 +51,31 @@ static bool has_own_term(const struct election *election, const struct hive_even
     return event->term > election->term_before && event->term <= election->term;
 }
 
-/* The last fault of the leader before, unless it has ended by `before`. */
+static bool is_of_candidacy(const struct election *election, const struct hive_event *event)
+{
+    return (event->kind == HIVE_EVENT_CANDIDATE || event->kind == HIVE_EVENT_VOTED) &&
+           has_own_term(election, event);
+}
+
+/* The fault that has put the leader before out of reach, unless that has ended by `before`; or NULL. A leader
+ * whose process has ended does not come back as the leader, so later faults do not matter. */
 static const struct hive_event *loss_of_predecessor(const struct search *search,
                                                     const struct hive_event *before)
 {
-    if (!search->predecessor)
-        return NULL;
-    lanes_set leader = scene_lane(&search->election->lanes, search->predecessor->node);
-    for (const struct hive_event *event = before; event-- > search->predecessor + 1;) {
-        bool is_hindrance = event->kind == HIVE_EVENT_DELAYED || event->kind == HIVE_EVENT_LOSSY;
-        if (!scene_is_fault(event) || is_hindrance || event->kind == HIVE_EVENT_RUN ||
-            !(scene_victims(&search->election->lanes, event) & leader))
-            continue;
-        return event->kind == HIVE_EVENT_RESUMED || event->kind == HIVE_EVENT_HEALED ? NULL : event;
+    const struct election *election = search->election;
+    const struct hive_event *loss = NULL;
+    struct lanes_scene scene = {0};
+    lanes_set leader = scene_lane(&election->lanes, search->predecessor->node);
+    for (const struct hive_event *event = search->story->items; event < before; event++) {
+        scene_apply(&election->lanes, event, &scene);
+        if (!(leader & (scene.down | scene.paused | election_cut_off(election, &scene))))
+            loss = NULL;
+        else if (!loss)
+            loss = event;
+        if (leader & scene.down && event >= search->predecessor)
+            break;
     }
-    return NULL;
+    return loss;
 }
 
 static void find_bounds(struct search *search)
@@ -83,10 +93,9 @@ static void find_bounds(struct search *search)
 
     hive_story_why(search->story, search->outcome, chain, HIVE_STORY_EVENTS);
     search->begin = search->predecessor ? search->predecessor + 1 : search->story->items;
-    while (search->begin < chain[0] &&
-           !(search->begin->kind == HIVE_EVENT_CANDIDATE && has_own_term(election, search->begin)))
+    while (search->begin < chain[0] && !is_of_candidacy(election, search->begin))
         search->begin++;
-    event = scene_is_fault(search->begin) ? NULL : loss_of_predecessor(search, search->begin);
+    event = search->predecessor ? loss_of_predecessor(search, search->begin + 1) : NULL;
     if (event)
         search->begin = event;
 
@@ -218,6 +227,7 @@ static void add_win(const struct search *search)
     struct election_step *win = add_step(election, ELECTION_LEADER, search->outcome, election->favourite,
                                          LANES_BIT(election->favourite));
     election->won_us = win->time_us;
+    win->is_inferred = !search->outcome->number && !election->lacks_votes; /* known from its followers */
     for (const struct hive_event *event = search->story->items; event < story_end(search->story); event++)
         if (event->kind == HIVE_EVENT_FOLLOWS && event->term == election->term &&
             scene_lane(&election->lanes, event->peer) == win->actors)
@@ -273,10 +283,12 @@ static void set_scenes(const struct search *search)
     struct lanes_scene scene = {0};
     for (const struct hive_event *event = search->story->items; event < search->begin; event++) {
         if (event == search->predecessor)
-            scene.leaders = election->old_leader = scene_lane(&election->lanes, event->node);
-        else if (scene_is_fault(event))
-            scene_apply(&election->lanes, event, &scene);
+            scene.leaders = scene_lane(&election->lanes, event->node);
+        else if (event->kind == HIVE_EVENT_FOLLOWER)
+            scene.leaders &= ~scene_lane(&election->lanes, event->node);
+        scene_apply(&election->lanes, event, &scene);
     }
+    election->old_leader = scene.leaders;
     for (int i = 0; i < election->count; i++) {
         struct election_step *step = &election->steps[i];
         if (step->kind == ELECTION_LEADER) /* these have followed it only later */
@@ -394,6 +406,11 @@ void election_find(struct election *election, const struct hive_story *story,
     set_scenes(&search);
     count_votes(election);
     election->begin_us = election->steps[0].time_us;
+    /* Any other first step depends on which events were lost with a process. */
+    bool begins_with_loss =
+        election->steps[0].kind == ELECTION_HANDOVER ||
+        (election->steps[0].kind == ELECTION_FAULT && election->steps[0].actors & election->old_leader);
+    election->has_duration = election->is_won && outcome->number && begins_with_loss;
     if (!election->is_won)
         conclude(election, settled_us);
 }

@@ -56,9 +56,11 @@ struct election {
     uint64_t term, term_before;
     /* The winner; without one, the queen that came closest. */
     int favourite;
-    /* The leader of `term_before`, if it is known. */
+    /* The leader of `term_before`, if it is known, and has led until the first step. */
     lanes_set old_leader;
     bool is_won, has_failed;
+    /* The first step is the loss of the old leader or its handover, and the winner has reported its win. */
+    bool has_duration;
     /* Terms with a candidate. */
     int rounds;
     /* Votes for a majority. */

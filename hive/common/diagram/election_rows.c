@@ -123,7 +123,7 @@ void election_title(const struct election *election, char *text, size_t bytes)
         hive_buffer_append_text(&title, election->rounds ? "nobody won" : "a minority tries in vain");
     else
         hive_buffer_append_text(&title, "no winner yet");
-    if (election->is_won && !election->lacks_votes && election->won_us > election->begin_us) {
+    if (election->has_duration) {
         char time[LANES_TIME_BYTES];
         lanes_format_time(election->won_us - election->begin_us, time);
         hive_buffer_format(&title, " in %s", time);

@@ -1,4 +1,5 @@
-/* Elections as diagrams: examples, and that every arrow rests on an event. */
+/* Elections as diagrams: examples, stories that make no sense, and condensing. tests/sim/panels compares
+ * diagrams with what queens really did. */
 #include "diagram/election.h"
 
 #include <stdio.h>
@@ -246,58 +247,12 @@ TEST(votes_that_arrive_after_the_timeout_are_no_split_vote)
               " 2.0 ms  |   |   |     no winner in term 2: votes came too late\n");
 }
 
-static bool has(const char *node, enum hive_event_kind kind, const char *peer, uint64_t term)
-{
-    for (size_t i = 0; i < story.count; i++) {
-        const struct hive_event *event = &story.items[i];
-        if (event->kind == kind && event->term == term && strcmp(event->node, node) == 0 &&
-            strcmp(event->peer, peer) == 0)
-            return true;
-    }
-    return false;
-}
-
-static bool is_proven(enum election_step_kind kind, const char *from, const char *to, uint64_t term)
-{
-    switch (kind) {
-    case ELECTION_PRE_VOTE:
-        return has(to, HIVE_EVENT_WOULD_VOTE, from, term) || has(to, HIVE_EVENT_REFUSED, from, term);
-    case ELECTION_CANDIDATE:
-        return has(to, HIVE_EVENT_VOTED, from, term) || has(from, HIVE_EVENT_GOT_VOTE, to, term) ||
-               has(to, HIVE_EVENT_REFUSED, from, term);
-    case ELECTION_WOULD_VOTE:
-        return has(from, HIVE_EVENT_WOULD_VOTE, to, term);
-    case ELECTION_VOTE:
-        return has(from, HIVE_EVENT_VOTED, to, term) || has(to, HIVE_EVENT_GOT_VOTE, from, term);
-    case ELECTION_WOULD_REFUSE:
-    case ELECTION_REFUSAL:
-        return has(from, HIVE_EVENT_REFUSED, to, term);
-    case ELECTION_LEADER:
-        return has(to, HIVE_EVENT_FOLLOWS, from, term);
-    default:
-        return false;
-    }
-}
-
-static int check_arrows(const struct election *election, int at)
-{
-    const struct lanes *lanes = &election->lanes;
-    const struct lanes_row *row = &lanes->rows[at];
-    for (int from = 0; from < lanes->count; from++)
-        for (int to = 0; to < lanes->count; to++)
-            if (row->senders & LANES_BIT(from) && row->receivers & LANES_BIT(to))
-                assert_true(is_proven(election->steps[at].kind, lanes->names[from], lanes->names[to],
-                                      election->steps[at].term));
-    return lanes_size(row->receivers);
-}
-
 #define ANY(most) (1 + (int)(hive_mix_next(&seed) % (unsigned)(most)))
 
 /* A recording can have any events. */
-TEST(every_arrow_of_a_random_story_rests_on_an_event)
+TEST(a_random_story_is_drawn_in_the_order_of_time_and_fits)
 {
     uint64_t seed = 1;
-    int arrows = 0;
     for (int run = 0; run < 2000; run++) {
         struct election election = {0};
         struct hive_buffer text = {0};
@@ -312,15 +267,12 @@ TEST(every_arrow_of_a_random_story_rests_on_an_event)
             ADD(250, 1, LEADER, 0, 3);
         draw(&election, queens, rows);
         assert_in_range(election.lanes.row_count, 0, rows);
-        for (int i = 0; i < election.count; i++) {
-            arrows += check_arrows(&election, i);
-            assert_true(i == 0 || election.steps[i - 1].time_us <= election.steps[i].time_us);
-        }
+        for (int i = 1; i < election.count; i++)
+            assert_true(election.steps[i - 1].time_us <= election.steps[i].time_us);
         lanes_print(&election.lanes, ANY(900), run % 2, &text);
         hive_buffer_finish(&text);
         election_finish(&election);
     }
-    assert_true(arrows > 2000);
 }
 
 /* ---- condensing ---- */
