@@ -223,6 +223,7 @@ void trace_synced(struct trace *trace, const struct raft *raft, int64_t time_us)
 {
     raft_index synced = raft_durable_index(raft);
     trace_add(trace, time_us, TRACE_SYNCED, trace->synced + 1, synced, 0);
+    trace_replication_synced(trace, raft);
     trace->synced = synced;
 }
 

@@ -134,6 +134,8 @@ void trace_progress(struct trace *trace, const struct raft *raft, raft_index app
 /* ---- trace_replication.c: their parts for the followed entry, and for peers that catch up ---- */
 
 void trace_replication_write(struct trace *trace, const struct raft *raft, const struct raft_update *update);
+/* Call it before `trace->synced` is updated. */
+void trace_replication_synced(struct trace *trace, const struct raft *raft);
 void trace_replication_request(struct trace *trace, const struct raft_message *request);
 void trace_replication_reply(struct trace *trace, const struct raft *raft, const struct raft_message *reply);
 void trace_replication_commit(struct trace *trace, const struct raft *raft);

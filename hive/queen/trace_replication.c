@@ -15,7 +15,7 @@
 static void add_step(struct trace *trace, enum hive_event_kind kind, raft_id peer, struct trace_event event)
 {
     event.kind = kind;
-    event.peer = peer == trace->self ? 0 : peer;
+    event.peer = peer == trace->self && kind != HIVE_EVENT_STORED ? 0 : peer;
     event.term = trace->followed.term;
     event.to = trace->followed.index;
     trace_add_event(trace, &event);
@@ -67,6 +67,16 @@ void trace_replication_write(struct trace *trace, const struct raft *raft, const
                  (struct trace_event){.from = value,
                                       .voters = (int)raft_configuration_voters(raft_configuration(raft))});
     }
+}
+
+/* A leader sends the entry while it still writes its own copy, so followers can be faster. */
+void trace_replication_synced(struct trace *trace, const struct raft *raft)
+{
+    raft_index followed = trace->followed.index;
+    if (raft_role(raft) != RAFT_LEADER || followed <= trace->synced || followed > raft_durable_index(raft))
+        return;
+    bool is_voter = raft_configuration_find(raft_configuration(raft), trace->self) != NULL;
+    add_step(trace, HIVE_EVENT_STORED, trace->self, (struct trace_event){.voters = is_voter});
 }
 
 void trace_replication_request(struct trace *trace, const struct raft_message *request)

@@ -115,17 +115,15 @@ static void shorten_names(const struct model *model, struct lanes *lanes)
         last_election_name(model, model->nodes[lane], lanes->names[lane]);
 }
 
-/* `request` is its last one. */
+/* Finds the steps of the write that `request` belongs to. After a redirect, a write has two requests. */
 static void find_write(const struct model *model, const struct hive_event *request,
                        struct write_diagram *write)
 {
-    const struct hive_event *first =
-        story_last_before(&model->story, request, HIVE_EVENT_WRITE_SENT, NULL, 0);
-    for (; first && first->from == request->from;
-         first = story_last_before(&model->story, first, HIVE_EVENT_WRITE_SENT, NULL, 0))
-        request = first;
+    const struct hive_event *first = model->story.items;
+    while (first->kind != HIVE_EVENT_WRITE_SENT || first->from != request->from)
+        first++;
     add_lanes(model, &write->lanes);
-    write_find(write, &model->story, request, election_settled_us(model->unix_ms * 1000, model->slow));
+    write_find(write, &model->story, first, election_settled_us(model->unix_ms * 1000, model->slow));
 }
 
 /* The newest write, unless an earlier one was replaced after that was sent. */

@@ -93,20 +93,6 @@ static void describe_links(const struct hive_event *event, const char *done, cha
         snprintf(text, bytes, "links were %s between %s and %s", done, event->node, event->peer);
 }
 
-static void describe_catching_up(const struct hive_story *story, const struct hive_event *event, char *text,
-                                 size_t bytes)
-{
-    const struct hive_event *start = event;
-    do
-        start = story_last_before(story, start, HIVE_EVENT_BEHIND, event->node, event->term);
-    while (start && strcmp(start->peer, event->peer) != 0);
-    char from[48] = "";
-    if (start)
-        snprintf(from, sizeof from, ", from next index %llu", (unsigned long long)start->from);
-    snprintf(text, bytes, "%s has caught up with %s%s to match index %llu", event->peer, event->node, from,
-             (unsigned long long)event->to);
-}
-
 void hive_story_describe(const struct hive_story *story, const struct hive_event *event, char *text,
                          size_t bytes)
 {
@@ -205,13 +191,13 @@ void hive_story_describe(const struct hive_story *story, const struct hive_event
         snprintf(text, bytes, "term %llu: %snobody won", term, event->voters > 1 ? "split vote, " : "");
         break;
     case HIVE_EVENT_BEHIND:
-        snprintf(text, bytes, "%s reaches %s again: next index %llu, match index %llu", node, peer, from, to);
+        snprintf(text, bytes, "%s answers; %s guesses next index %llu", peer, node, from);
         break;
     case HIVE_EVENT_MISMATCH:
         snprintf(text, bytes, "%s rejects the entries of %s: next index %llu", peer, node, from);
         break;
     case HIVE_EVENT_CAUGHT_UP:
-        describe_catching_up(story, event, text, bytes);
+        snprintf(text, bytes, "%s has caught up with %s to match index %llu", peer, node, to);
         break;
     case HIVE_EVENT_WRITE_DONE:
         snprintf(text, bytes, "%s acknowledged x=%llu as entry %llu", node, from, to);

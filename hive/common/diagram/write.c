@@ -16,14 +16,18 @@ struct search {
     struct write_diagram *write;
     const struct hive_story *story;
     lanes_set client;
-    /* Who has made the entry. */
-    lanes_set author;
+    /* Who has made the entry, and who has been elected in a later term. */
+    lanes_set author, successors;
     /* As of the last event. */
     struct lanes_scene scene;
     lanes_set holders, catching_up, caught_up;
     /* For each leader: who is known to have got a copy from it. */
     lanes_set receivers[LANES_MAX];
-    bool is_committed, has_new_leader;
+    bool is_committed;
+    /* The author has reported when its own copy was on disk. Without that, its count is not known. */
+    bool is_countable;
+    /* The author has stepped down, or was started again. */
+    bool is_term_over;
 };
 
 void write_finish(struct write_diagram *write)
@@ -116,7 +120,7 @@ static lanes_set pending(const struct search *search)
         return 0;
     if (search->is_committed)
         return ~(search->holders | search->caught_up);
-    return search->has_new_leader ? search->holders & ~search->caught_up : UINT64_MAX;
+    return search->successors ? search->holders & ~search->caught_up : UINT64_MAX;
 }
 
 /* Of the faults before the request, only the last one is a step, and only while it lasts. */
@@ -153,6 +157,7 @@ static void take_entry_event(struct search *search, const struct hive_event *eve
                              lanes_set peer)
 {
     struct write_diagram *write = search->write;
+    bool is_author = node & search->author & ~search->successors;
     if (event->kind == HIVE_EVENT_APPENDED) {
         search->holders |= node;
         if (peer)
@@ -162,15 +167,21 @@ static void take_entry_event(struct search *search, const struct hive_event *eve
     } else if (event->kind == HIVE_EVENT_SENT) {
         add_step(write, WRITE_SEND, event, peer, node, peer);
     } else if (event->kind == HIVE_EVENT_STORED) {
-        /* Each new leader finds out again who has it. */
-        bool is_news = !search->is_committed || !search->has_new_leader || peer & search->catching_up;
+        /* A later leader does not count the copies of this entry (figure 8 of the Raft paper), so they are
+         * only news if a queen catches up after the commit. */
+        bool is_news = is_author || (search->is_committed && peer & search->catching_up);
+        search->is_countable |= peer == node && is_author;
         search->holders |= peer;
+        if (!is_news)
+            return;
         search->receivers[lanes_first(node)] |= peer;
-        if (is_news)
-            add_step(write, WRITE_COPY, event, peer, peer, node);
+        add_step(write, WRITE_COPY, event, peer, peer & ~node, node);
     } else {
+        if (event->peer[0])
+            add_step(write, WRITE_LEARN, event, node, peer, node);
+        else if (is_author || (node & search->successors && !search->is_committed))
+            add_step(write, is_author ? WRITE_COMMIT : WRITE_LATE_COMMIT, event, node, 0, 0);
         search->is_committed = true;
-        add_step(write, event->peer[0] ? WRITE_LEARN : WRITE_COMMIT, event, node, peer, node);
     }
 }
 
@@ -216,17 +227,22 @@ static void take_event(struct search *search, const struct hive_event *event)
     } else if (is_of_entry(event)) {
         if (node && write->index && event->term == write->term && event->to == write->index)
             take_entry_event(search, event, node, peer);
+        else if (is_open && node == search->author && event->to > write->index)
+            search->is_countable = false; /* a queen reports only on its newest write */
     } else if (event->kind >= HIVE_EVENT_BEHIND) {
         take_repair_event(search, event, node, peer);
     } else if (event->kind == HIVE_EVENT_DROPPED) {
         take_drop(search, event, node);
-    } else if (event->kind == HIVE_EVENT_FOLLOWER) {
-        if (is_open && node == search->author && !write_step(write, WRITE_STEP_DOWN))
+    } else if (event->kind == HIVE_EVENT_FOLLOWER || event->kind == HIVE_EVENT_STARTED) {
+        if (node != search->author || !search->holders || search->is_term_over)
+            return;
+        search->is_term_over = true;
+        if (is_open && event->kind == HIVE_EVENT_FOLLOWER)
             add_step(write, WRITE_STEP_DOWN, event, node, 0, 0);
     } else if (event->kind == HIVE_EVENT_LEADER && event->term > write->term) {
-        if (is_open && !search->has_new_leader)
+        if (is_open && !search->successors)
             add_step(write, WRITE_NEW_LEADER, event, node, 0, 0);
-        search->has_new_leader = true;
+        search->successors |= node;
     }
 }
 
@@ -289,44 +305,45 @@ static bool has_arrived(const struct search *search, const struct write_step *st
     return false;
 }
 
-static void count_copies(const struct search *search, int64_t settled_us)
+/* Sets the arrows, counts and holders of all steps. Returns the copies with which the author still waits for a
+ * majority, or 0 if it has stopped counting. */
+static int count_copies(const struct search *search, int64_t settled_us)
 {
     struct write_diagram *write = search->write;
     lanes_set holders = 0, informed = 0, counted = 0;
+    bool is_counting = search->is_countable;
     for (struct write_step *step = write->steps; step < write->steps + write->count; step++) {
         if ((step->kind == WRITE_REQUEST || step->kind == WRITE_SEND) && !has_arrived(search, step)) {
             step->silent = step->time_us <= settled_us ? step->reached : 0;
             step->reached = 0;
         }
-        if (step->kind == WRITE_APPEND || (step->kind == WRITE_COPY && step->event->voters && counted))
+        /* A new leader may replace copies, and a queen that catches up is too late to count. */
+        if (step->kind == WRITE_NEW_LEADER || (step->kind == WRITE_BEHIND && informed))
+            is_counting = false;
+        if (step->kind == WRITE_COPY && step->event->voters)
             counted |= step->actors;
-        /* A new leader counts copies of its own entries, and a queen that catches up is too late to count. */
-        bool is_count_over = step->kind == WRITE_STEP_DOWN || step->kind == WRITE_NEW_LEADER ||
-                             (step->kind == WRITE_BEHIND && informed);
-        if (is_count_over)
-            counted = 0;
-        if (step->kind == WRITE_APPEND || step->kind == WRITE_SEND || step->kind == WRITE_COPY ||
-            step->kind == WRITE_COMMIT) {
+        /* A copy that came with a snapshot has no event, so the count may lack it. */
+        bool shows_majority = step->kind == WRITE_COMMIT && lanes_size(counted) >= write->needed;
+        if (is_counting && (step->kind == WRITE_COPY || shows_majority))
             step->copies = lanes_size(counted);
+        if (step->kind == WRITE_APPEND || step->kind == WRITE_SEND || step->kind == WRITE_COPY)
             holders |= step->kind == WRITE_SEND ? step->reached : step->actors;
-        }
         if (step->kind == WRITE_REPLACE)
             holders &= ~step->actors;
-        if (step->kind == WRITE_COMMIT || step->kind == WRITE_LEARN)
+        if (step->kind == WRITE_COMMIT || step->kind == WRITE_LATE_COMMIT || step->kind == WRITE_LEARN)
             informed |= step->actors;
         step->holders = holders | informed;
         step->informed = informed;
     }
+    bool is_waiting = is_counting && !search->is_term_over && !(search->scene.down & search->author);
+    return is_waiting ? lanes_size(counted) : 0;
 }
 
-static void write_title(const struct search *search)
+static void write_title(const struct search *search, int copies)
 {
     struct write_diagram *write = search->write;
     const struct write_step *commit = write_step(write, WRITE_COMMIT);
     struct hive_buffer title = {0};
-    int copies = 0;
-    for (int i = 0; i < write->count; i++)
-        copies = write->steps[i].copies > copies ? write->steps[i].copies : copies;
     hive_buffer_format(&title, "%s: ", write->text);
     if (commit) {
         char time[LANES_TIME_BYTES];
@@ -338,7 +355,7 @@ static void write_title(const struct search *search)
         hive_buffer_append_text(&title, "replaced, never committed");
     } else if (write_step(write, WRITE_REFUSAL)) {
         hive_buffer_append_text(&title, "refused, nothing was changed");
-    } else if (copies && pending(search)) {
+    } else if (copies) {
         hive_buffer_format(&title, "waits at %d of %d copies", copies, write->voters);
     } else {
         hive_buffer_append_text(&title,
@@ -374,6 +391,5 @@ void write_find(struct write_diagram *write, const struct hive_story *story, con
         write->steps[write->count - 1].time_us = last_us;
     }
     set_scenes(&search);
-    count_copies(&search, settled_us);
-    write_title(&search);
+    write_title(&search, count_copies(&search, settled_us));
 }

@@ -23,6 +23,7 @@ enum write_step_kind {
     WRITE_COPY,
     WRITE_CAUGHT_UP,
     WRITE_COMMIT,
+    WRITE_LATE_COMMIT, /* by the leader of a later term, together with an entry of that term */
     WRITE_SUCCESS,
     WRITE_REFUSAL,
     WRITE_UNKNOWN,
@@ -39,7 +40,7 @@ struct write_step {
     lanes_set actors;
     /* Of its messages: who has sent them, who has received one, and who has not. */
     lanes_set senders, reached, silent;
-    /* The copies that the leader of the entry's term has counted; 0: nothing is counted. */
+    /* The copies on disk that the leader of the entry's term has counted; 0: none, or that is not known. */
     int copies;
     /* In the story. */
     const struct hive_event *event;

@@ -5,8 +5,8 @@
 #include "base/reason.h"
 #include "diagram/write.h"
 
-/* In a sentence: & the queen at the other end, * the write, # the index, ~ the term, = the copies so far, %
- * the voters, < and > the event's `from` and `to`, ! its reason. */
+/* In a sentence: & the sender of the message, $ its receiver, * the write, # the
+ * index, ~ the term, = the copies so far, % the voters, < and > the event's `from` and `to`, ! its reason. */
 /* clang-format off */
 static const struct scene_wording wordings[WRITE_STEP_KINDS] = {
     [WRITE_REQUEST]    = {LANES_SIGN_NONE,   LANES_PLAIN,   "the client sends * to @", "* to @"},
@@ -14,13 +14,14 @@ static const struct scene_wording wordings[WRITE_STEP_KINDS] = {
     [WRITE_APPEND]     = {LANES_SIGN_ENTRY,  LANES_ASKING,  "@ appends it to its log as entry #", "@ appends entry #"},
     [WRITE_STEP_DOWN]  = {LANES_SIGN_DOT,    LANES_BAD,     "@ steps down", ""},
     [WRITE_NEW_LEADER] = {LANES_SIGN_LEADER, LANES_LEADING, "@ is elected for term ~", "@ leads term ~"},
-    [WRITE_BEHIND]     = {LANES_SIGN_DOT,    LANES_PLAIN,   "@ is back: next index <, match index >", "@: next <, match >"},
+    [WRITE_BEHIND]     = {LANES_SIGN_DOT,    LANES_PLAIN,   "@ answers; $ guesses next index <", "@: guess next <"},
     [WRITE_MISMATCH]   = {LANES_SIGN_NO,     LANES_BAD,     "@'s log does not match: next index <", "@ rejects: next <"},
     [WRITE_SEND]       = {LANES_SIGN_NONE,   LANES_LEADING, "& sends [a copy|copies] to @", "& sends [a copy|copies]"},
-    [WRITE_REPLACE]    = {LANES_SIGN_NO,     LANES_BAD,     "@ replaces * by the leader's entry #", "@ replaces *"},
+    [WRITE_REPLACE]    = {LANES_SIGN_NO,     LANES_BAD,     "@ replaces * with the leader's entries", "@ replaces *"},
     [WRITE_COPY]       = {LANES_SIGN_YES,    LANES_GOOD,    "@ [has|have] it on disk: = of %", "= of % have it"},
     [WRITE_CAUGHT_UP]  = {LANES_SIGN_YES,    LANES_GOOD,    "@ has caught up: match index >", "@: match >"},
     [WRITE_COMMIT]     = {LANES_SIGN_LEADER, LANES_LEADING, "= of %: committed, as a majority has it", "= of %: committed"},
+    [WRITE_LATE_COMMIT] = {LANES_SIGN_LEADER, LANES_LEADING, "@ commits its own entry, and # with it", "# with a later entry"},
     [WRITE_SUCCESS]    = {LANES_SIGN_YES,    LANES_GOOD,    "@ answers the client: success", "@: success"},
     [WRITE_REFUSAL]    = {LANES_SIGN_NO,     LANES_BAD,     "@ does not take it: !", "no: !"},
     [WRITE_UNKNOWN]    = {LANES_SIGN_DOT,    LANES_ASKING,  "@ answers \"unknown\", not \"success\"", "@: outcome unknown"},
@@ -32,7 +33,7 @@ static const struct scene_wording wordings[WRITE_STEP_KINDS] = {
 static const struct scene_wording lost_majority =
     {LANES_SIGN_DOT, LANES_BAD, "@ has no majority and steps down", "@ steps down"};
 static const struct scene_wording lost_copies =
-    {LANES_SIGN_NONE, LANES_BAD, "no copy is confirmed: it waits at = of %", "waits at = of %"};
+    {LANES_SIGN_NONE, LANES_BAD, "& sends it, but no copy is confirmed", "no copy is confirmed"};
 static const struct scene_wording uncounted_copy =
     {LANES_SIGN_YES, LANES_GOOD, "@ [has|have] entry # on disk", "@ [has|have] it"};
 static const struct scene_wording uncounted_commit =
@@ -47,7 +48,7 @@ static const struct scene_wording *wording_of(const struct write_step *step, lan
         return scene_fault_wording(step->event, step->actors, cut_off);
     if (step->kind == WRITE_STEP_DOWN && hive_reason_of(step->event) == HIVE_REASON_MAJORITY_LOST)
         return &lost_majority;
-    if (step->kind == WRITE_SEND && step->silent == step->actors && step->copies == 1)
+    if (step->kind == WRITE_SEND && step->silent == step->actors && step->holders == step->senders)
         return &lost_copies;
     if (step->kind == WRITE_COPY && !step->copies)
         return &uncounted_copy;
@@ -66,6 +67,7 @@ static void draw_step(struct write_diagram *write, const struct write_step *step
     const struct scene_field fields[] = {
         {'^', .text = step->actors == step->scene.leaders ? ", the leader," : ""},
         {'&', .text = step->senders ? write->lanes.names[lanes_first(step->senders)] : "?"},
+        {'$', .text = step->reached ? write->lanes.names[lanes_first(step->reached)] : "?"},
         {'*', .text = write->text},
         {'#', .number = write->index},
         {'~', .number = event->term},
@@ -82,7 +84,7 @@ static void draw_step(struct write_diagram *write, const struct write_step *step
     scene_draw_arrows(row, step->senders, step->reached, step->silent);
     scene_draw_lines(row, &step->scene, cut_off);
     row->is_note = step->kind == WRITE_LOST;
-    row->is_answer = step->senders == step->actors;
+    row->is_answer = step->senders == step->actors || step->kind == WRITE_COPY;
     row->votes = step->copies;
     row->needed = step->copies ? write->needed : 0;
 }
@@ -119,8 +121,8 @@ static void merge(struct write_diagram *write, enum write_step_kind kind, bool i
             continue;
         while (later < last && later->kind != kind && is_aftermath(step) && is_aftermath(later))
             later++;
-        bool has_same_leader =
-            kind == WRITE_COPY ? later->reached == step->reached : later->senders == step->senders;
+        bool has_same_leader = kind == WRITE_COPY ? strcmp(later->event->node, step->event->node) == 0
+                                                  : later->senders == step->senders;
         if (later->kind != kind || !has_same_leader)
             continue;
         later->actors |= step->actors;
@@ -135,11 +137,11 @@ static void merge(struct write_diagram *write, enum write_step_kind kind, bool i
 static int rank_of(const struct write_diagram *write, const struct write_step *step)
 {
     static const int ranks[WRITE_STEP_KINDS] = {
-        [WRITE_STEP_DOWN] = 2, [WRITE_FAULT] = 4,     [WRITE_LEARN] = 6,      [WRITE_COPY] = 6,
-        [WRITE_MISMATCH] = 7,  [WRITE_CAUGHT_UP] = 7, [WRITE_NEW_LEADER] = 7, [WRITE_REDIRECT] = 6,
-        [WRITE_BEHIND] = 8,    [WRITE_APPEND] = 8,    [WRITE_SEND] = 8,       [WRITE_REQUEST] = 9,
-        [WRITE_SUCCESS] = 9,   [WRITE_REFUSAL] = 9,   [WRITE_UNKNOWN] = 9,    [WRITE_REPLACE] = 9,
-        [WRITE_COMMIT] = 9,    [WRITE_LOST] = 9,
+        [WRITE_STEP_DOWN] = 2, [WRITE_FAULT] = 4,     [WRITE_LEARN] = 6,       [WRITE_COPY] = 6,
+        [WRITE_MISMATCH] = 7,  [WRITE_CAUGHT_UP] = 7, [WRITE_NEW_LEADER] = 7,  [WRITE_REDIRECT] = 6,
+        [WRITE_BEHIND] = 8,    [WRITE_APPEND] = 8,    [WRITE_SEND] = 8,        [WRITE_REQUEST] = 9,
+        [WRITE_SUCCESS] = 9,   [WRITE_REFUSAL] = 9,   [WRITE_UNKNOWN] = 9,     [WRITE_REPLACE] = 9,
+        [WRITE_COMMIT] = 9,    [WRITE_LOST] = 9,      [WRITE_LATE_COMMIT] = 9,
     };
     if (step->kind == WRITE_COPY && step->informed)
         return 1;

@@ -212,13 +212,14 @@ def test_a_write_at_a_leader_that_is_cut_off_is_replaced(state, open_terminal):
     terminal.press("|")
     terminal.await_text(r"then write to it \(E\)")
     terminal.press("E")
-    for row in ("WRITE x=1: waits at 1 of 5 copies", "no copy is confirmed", "is elected for term", 'answers "unknown"'):
+    for row in ("no copy is confirmed", f"{leader} has it on disk: 1 of 5", "is elected for term", 'answers "unknown"',
+                "WRITE x=1: outcome unknown"):
         terminal.await_text(row)
     terminal.await_text(f"{leader} has no majority and steps down")
     terminal.press("E")
     terminal.await_text(f"{leader} does not take it: it knows no leader")
     state.order("heal")
-    for row in ("WRITE x=1: replaced, never committed", f"{leader} replaces x=1", rf"{leader} is back: next index \d+, match index 0",
+    for row in ("WRITE x=1: replaced, never committed", f"{leader} replaces x=1", rf"{leader} answers; q\d guesses next index",
                 f"{leader} has caught up", "Nobody was lied to"):
         terminal.await_text(row)
     assert not events(state, "committed") and value(state) == ""
@@ -232,7 +233,7 @@ def test_a_queen_that_was_down_catches_up(state, open_terminal):
     index = int(terminal.await_text(r"as entry (\d+)")[1])
     terminal.await_text("answers the client: success")
     state.order("restart", follower)
-    terminal.await_text(rf"{follower} is back: next index \d+, match index \d+")
+    terminal.await_text(rf"{follower} answers; {leader} guesses next index \d+")
     terminal.await_text(f"{follower} has caught up: match index {index}")
     kill_leader(state, terminal)
     terminal.await_text("ELECTION of term")

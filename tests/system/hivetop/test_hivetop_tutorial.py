@@ -51,7 +51,7 @@ def test_the_keys_of_the_tutorial_do_what_it_says(state, open_terminal):
     terminal.select(next(other for other in ("q1", "q2", "q3") if other not in (name, leader)))
     press("E", "WRITE x=2: committed")
     terminal.select(name)
-    press("R", f"{name} follower", f"{name} is back: next index", f"{name} has caught up: match index")
+    press("R", f"{name} follower", f"{name} answers; .* guesses next index", f"{name} has caught up: match index")
     name = harm_the_leader("P", "Pause", "paused", "resume")
     press("P", f"{name} follower")
 
@@ -62,7 +62,7 @@ def test_the_keys_of_the_tutorial_do_what_it_says(state, open_terminal):
     press("E")
     value = 3
     # A machine that stalls for an election timeout lets the leader step down first. Then the tip says to try again.
-    while terminal.await_text(rf"WRITE x={value}: (waits at 1 of 5|refused)")[1] == "refused":
+    while terminal.await_text(rf"WRITE x={value}: (waits at 1 of 5|no answer yet|outcome unknown|refused)")[1] == "refused":
         terminal.type("X")
         terminal.await_text("^ WELL")
         name, _ = terminal.leader()

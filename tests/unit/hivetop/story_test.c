@@ -75,7 +75,7 @@ TEST(a_restarted_queen_is_seen_to_catch_up)
          {.number = 7, .kind = HIVE_EVENT_BEHIND, .time_us = AT_US(-30), Q2_ABOUT(Q3), .from = 8},
          {.number = 8, .kind = HIVE_EVENT_CAUGHT_UP, .time_us = AT_US(-20), Q2_ABOUT(Q1), .to = 9},
          {.number = 9, .kind = HIVE_EVENT_CAUGHT_UP, .time_us = AT_US(-10), Q2_ABOUT(Q3), .to = 9});
-    assert_shows(scene, "q1 has caught up with q2, from next index 7 to match index 9");
+    assert_shows(scene, "q1 has caught up with q2 to match index 9");
     const struct events *events = &scene->model.events;
     assert_int_equal(events->items[events->count - 1].kind, EVENT_STEP); /* q3 was only late */
 }
