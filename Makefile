@@ -95,6 +95,7 @@ LAUNCHLIB := $(BUILD)/lib/launcher.a
 SIMLIB    := $(BUILD)/lib/sim.a
 SIM      := $(BUILD)/sim/simulator
 SERVICES_SIM := $(BUILD)/sim/services
+PANELS_SIM := $(BUILD)/sim/panels
 PROGRAMS := $(BIN)/hive $(BIN)/hivetop $(BIN)/launcher
 UNITS    := $(patsubst tests/unit/%.c,$(BUILD)/unit/%,$(UNIT_SOURCES))
 CHECKER  := $(BUILD)/tests/check_history
@@ -102,7 +103,7 @@ FUZZERS  := $(patsubst tests/fuzz/%.c,$(BUILD)/fuzzers/%,$(FUZZ_SOURCES))
 BENCHES  := $(patsubst tests/bench/%.c,$(BUILD)/bench/%,$(BENCH_SOURCES))
 
 .DEFAULT_GOAL := all
-.PHONY: all programs libraries units benches help run test test-all test-changed tested test-units test-debian test-platforms test-asan test-tsan check sim sim-services stories mutants fuzz fuzzers bench lint format docs install \
+.PHONY: all programs libraries units benches help run test test-all test-changed tested test-units test-debian test-platforms test-asan test-tsan check sim sim-services sim-panels stories mutants fuzz fuzzers bench lint format docs install \
         install-path install-target install-programs install-manual install-library static dist deb uninstall deps test-deps renew-packages clean
 .DELETE_ON_ERROR:
 .SECONDARY:
@@ -127,7 +128,7 @@ $(OBJ)/hive/%.o: INCLUDES += -Ihive -include hive/common/base/c_locale.h
 $(OBJ)/hivetop/%.o: INCLUDES += -Ihivetop
 $(OBJ)/launcher/%.o: INCLUDES += -Ilauncher
 $(OBJ)/tests/%.o: INCLUDES += -Ihive -Itests -I.
-$(OBJ)/tests/unit/hivetop/%.o: INCLUDES += -Ihivetop
+$(OBJ)/tests/sim/panels/%.o $(OBJ)/tests/unit/hivetop/%.o: INCLUDES += -Ihivetop
 $(OBJ)/tests/fuzz/launcher_%.o $(OBJ)/tests/unit/launcher/%.o: INCLUDES += -Ilauncher
 $(patsubst %,$(OBJ)/tests/fuzz/%_fuzz.o,message recording value_rows) $(OBJ)/tests/bench/%.o: INCLUDES += -Ihivetop
 # More than a hundred unit programs are built to run for a moment each: their own code is not optimized, and
@@ -268,7 +269,16 @@ $(SERVICES_SIM): $(call objects,$(wildcard tests/sim/services/*.c hive/scheduler
 	@mkdir -p $(@D)
 	$(call show,LD,$@)$(LINK) $(foreach f,$(SERVICES_SIM_WRAPPED),-Wl,--wrap=$(f)) -o $@ $^ $(LIBS)
 
-$(SIM): LINKER = $(foreach f,$(SIM_WRAPPED),-Wl,--wrap=$(f))
+# The simulator of panels has queens and hivetop in one program, so the names that both use are changed in hivetop.
+$(PANELS_SIM): $(call objects,$(wildcard tests/sim/panels/*.c) $(filter-out %/main.c,$(SIM_SOURCES)) $(SIM_TESTED)) \
+               $(BUILD)/sim/hivetop.a $(SYSTEMS) $(COMMON)
+	$(call show,LD,$@)$(LINK) -o $@ $^ $(SCREEN_LIBS) $(LIBS)
+
+$(BUILD)/sim/hivetop.a: $(TOPLIB)
+	@mkdir -p $(@D)
+	@objcopy $(foreach f,raft_log_init raft_log_finish tasks_update,--redefine-sym $(f)=hivetop_$(f)) $< $@
+
+$(SIM) $(PANELS_SIM): LINKER = $(foreach f,$(SIM_WRAPPED),-Wl,--wrap=$(f))
 $(SIM): $(call objects,$(SIM_SOURCES) $(SIM_TESTED)) $(COMMON)
 	@mkdir -p $(@D)
 	$(call show,LD,$@)$(LINK) -o $@ $^ $(LIBS)
@@ -307,7 +317,7 @@ test-changed: test-deps ## The tests that are new or changed since BASE=origin/m
 	@$(MAKE) --no-print-directory tested
 	@$(RUN_TESTS) --changed '$(BASE)' --times $(TIMES)
 
-tested: $(BUILD)/mock/hivetop $(BUILD)/mock/launcher programs libraries units docs $(SIM) $(SERVICES_SIM)
+tested: $(BUILD)/mock/hivetop $(BUILD)/mock/launcher programs libraries units docs $(SIM) $(SERVICES_SIM) $(PANELS_SIM)
 	@:
 
 check: tested fuzzers
@@ -340,6 +350,9 @@ sim: $(SIM) ## Simulate whole clusters: RUNS=10000 runs, or one with its trace: 
 
 sim-services: $(SERVICES_SIM) ## Simulate services under updates and faults: RUNS=10000, or SEED=42 [SCENARIO=silent-end]
 	@$(SERVICES_SIM) $(if $(SEED),--seed $(SEED),--runs $(RUNS)) $(SCENARIO:%=--scenario %)
+
+sim-panels: $(PANELS_SIM) ## Compare what hivetop shows with what simulated queens did: RUNS=1000, or SEED=42
+	@$(PANELS_SIM) $(if $(SEED),--seed $(SEED),--runs $(RUNS))
 
 COUNT ?= 100
 stories: test-deps ## Play COUNT=100 random stories of a user with a database [SEED=1] [RELEASE=1.4.0] [TEST_JOBS=4]

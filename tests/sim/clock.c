@@ -3,14 +3,14 @@
 
 #define PPM 1000000
 
-static int64_t own_us(const struct sim_clock *clock, int64_t world_us)
+int64_t sim_clock_us(const struct sim_clock *clock, int64_t world_us)
 {
     return clock->own_us + (world_us - clock->world_us) * clock->rate_ppm / PPM;
 }
 
 int64_t sim_clock_ms(const struct sim_clock *clock, int64_t world_us)
 {
-    return own_us(clock, world_us) / 1000;
+    return sim_clock_us(clock, world_us) / 1000;
 }
 
 int64_t sim_clock_world_us(const struct sim_clock *clock, int64_t own_ms)
@@ -23,7 +23,7 @@ int64_t sim_clock_world_us(const struct sim_clock *clock, int64_t own_ms)
 
 void sim_clock_set_rate(struct sim_clock *clock, int64_t world_us, int64_t rate_ppm)
 {
-    clock->own_us = own_us(clock, world_us);
+    clock->own_us = sim_clock_us(clock, world_us);
     clock->world_us = world_us;
     clock->rate_ppm = rate_ppm;
 }

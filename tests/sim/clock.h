@@ -18,6 +18,7 @@ struct sim_clock {
     int64_t asleep_us;
 };
 
+int64_t sim_clock_us(const struct sim_clock *clock, int64_t world_us);
 int64_t sim_clock_ms(const struct sim_clock *clock, int64_t world_us);
 /* The earliest time of the run at which the clock has this value. */
 int64_t sim_clock_world_us(const struct sim_clock *clock, int64_t own_ms);

@@ -50,7 +50,7 @@ int64_t __wrap_hive_clock_boot_ms(void)
 
 int64_t __wrap_hive_clock_monotonic_us(void)
 {
-    return now_ms(running) * 1000;
+    return sim_clock_us(&running->clock, running->world->now_us) + running->loop.ahead_ms * 1000;
 }
 
 int64_t __wrap_hive_clock_offset_ms(void)

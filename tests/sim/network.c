@@ -110,6 +110,8 @@ static void arrive(struct world *world, unsigned number, uint64_t unused, void *
     struct packet *packet = argument;
     struct node *node = &world->nodes[number];
     trace_message(world, packet, "arrives");
+    if (world->witness)
+        world->witness->packet(world, packet, true);
     if (!is_reply(&packet->message)) {
         deliver_request(world, packet);
     } else if (node->peers && node->process == packet->sender_process) {
@@ -189,6 +191,8 @@ static void queue(struct peers *peers, const struct raft_message *message, unsig
     packet->to = to;
     packet->sender_process = process;
     STAILQ_INSERT_TAIL(&peers->unsent, packet, next);
+    if (peers->node->world->witness)
+        peers->node->world->witness->packet(peers->node->world, packet, false);
 }
 
 void peers_send(struct peers *peers, const struct raft_message *message)

@@ -164,8 +164,11 @@ static void start_founder(struct world *world, unsigned number, uint64_t unused,
     node_start(&world->nodes[number]);
 }
 
-static void begin(struct world *world, const struct world_options *options)
+static struct world *running;
+
+struct world *world_create(const struct world_options *options)
 {
+    struct world *world = running = hive_calloc(1, sizeof *world);
     world->seed = options->seed;
     world_config_from_seed(options->seed, &world->config);
     if (options->faults_ms)
@@ -197,10 +200,12 @@ static void begin(struct world *world, const struct world_options *options)
     world->faults = sim_faults_create(world, options->kept, options->kept_count);
     world->clients = clients_create(world);
     world->holders = holders_create(world);
+    return world;
 }
 
-static void finish(struct world *world)
+void world_destroy(struct world *world)
 {
+    running = NULL;
     trace_close(world->trace); /* the rest is not part of the run */
     world->trace = NULL;
     for (unsigned i = 1; i <= SIM_NODES; i++) {
@@ -244,18 +249,16 @@ bool world_step(struct world *world, int64_t until_us)
     }
     loop_enter(node);
     event.run(world, event.node, event.number, event.argument);
+    if (world->witness && event.node)
+        world->witness->stepped(node);
     if (++world->steps > MAX_STEPS)
         world_fail(world, "more than %d events: endless loop", MAX_STEPS);
     return true;
 }
 
-static struct world *running;
-
 void world_run(const struct world_options *options, struct world_result *result)
 {
-    struct world *world = hive_calloc(1, sizeof *world);
-    running = world;
-    begin(world, options);
+    struct world *world = world_create(options);
     while (world_step(world, world->config.faults_ms * MS))
         ;
     final_checks_run(world);
@@ -269,8 +272,7 @@ void world_run(const struct world_options *options, struct world_result *result)
         .coverage = world->coverage,
     };
     trace_end(world, "all is well");
-    running = NULL;
-    finish(world);
+    world_destroy(world);
 }
 
 void world_fail(struct world *world, const char *format, ...)

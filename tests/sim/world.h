@@ -140,6 +140,14 @@ struct node {
     struct raft_configuration *members, *members_before;
 };
 
+/* Follows a run from outside, as the simulator of hivetop's panels does. */
+struct world_witness {
+    /* The node has handled an event. */
+    void (*stepped)(struct node *node);
+    /* The packet was handed to the network, or has arrived. */
+    void (*packet)(const struct world *world, const struct packet *packet, bool has_arrived);
+};
+
 struct world {
     uint64_t seed;
     struct world_config config;
@@ -189,6 +197,8 @@ struct world {
     struct clients *clients;
     struct holders *holders;
     struct coverage coverage;
+    /* NULL: none. */
+    const struct world_witness *witness;
 };
 
 /* ---- runs ---- */
@@ -217,6 +227,10 @@ struct world_result {
 };
 /* A failed check ends the process (world_fail). */
 void world_run(const struct world_options *options, struct world_result *result);
+
+/* The beginning and the end of world_run, for a caller that runs the events itself. */
+struct world *world_create(const struct world_options *options);
+void world_destroy(struct world *world);
 
 /* Runs the next event. False: there is none until `until_us`, and the time is now `until_us`. */
 bool world_step(struct world *world, int64_t until_us);

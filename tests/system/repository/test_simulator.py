@@ -83,3 +83,13 @@ def test_a_program_that_has_ended_on_a_silent_drone_is_not_up_when_that_returns(
 
 def test_a_run_of_services_is_the_same_when_it_is_repeated():
     assert simulate_services("--seed", "42") == simulate_services("--seed", "42")
+
+
+def test_what_hivetop_shows_is_what_the_simulated_queens_did():
+    program = os.path.join(os.path.dirname(SIMULATOR), "panels")
+    done = subprocess.run([program, "--runs", str(RUNS // 2)], capture_output=True, text=True, timeout=110, check=False)
+    assert done.returncode == 0, done.stdout + done.stderr
+    # The report lists the claims that were checked. If one of these is missing, its sentence has changed.
+    for claim in ("it on disk", "commits its own entry", "has caught up with", "agree on the duration", "{ stops once",
+                  "queens %/%", "leader @, term", "the cluster survives", "No majority will be left"):
+        assert claim in done.stdout

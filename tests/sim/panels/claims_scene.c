@@ -1,0 +1,118 @@
+/* The claims about faults, and the lines that show which queens are down or paused. */
+#include <string.h>
+
+#include "sim/panels/claims.h"
+
+static const struct truth_state *before(const struct claim *claim)
+{
+    return truth_at(claim_queen(claim->names[0]), claim->time_us - 1);
+}
+
+static const struct truth_state *after(const struct claim *claim)
+{
+    return truth_at(claim_queen(claim->names[0]), claim->time_us);
+}
+
+/* True unless the sentence calls its queen the leader, and the queen was not. That a leader had stepped down
+ * cannot be known if its events were lost with its process, or it is paused. */
+static bool has_right_title(const struct claim *claim)
+{
+    if (!strstr(claim->text, ", the leader,") || before(claim)->role == RAFT_LEADER)
+        return true;
+    const struct truth_state *state = before(claim);
+    while (state->is_up && state[-1].role != RAFT_LEADER)
+        state--;
+    return state->is_up && !claim_is_reported(claim, claim_queen(claim->names[0]), state->time_us);
+}
+
+static bool has_ended(const struct claim *claim)
+{
+    return has_right_title(claim) && before(claim)->is_up &&
+           (!after(claim)->is_up || after(claim)->is_stopping);
+}
+
+static bool is_paused(const struct claim *claim)
+{
+    return has_right_title(claim) && !before(claim)->is_paused && after(claim)->is_paused;
+}
+
+static bool is_back(const struct claim *claim)
+{
+    return (!before(claim)->is_up || before(claim)->is_paused) && after(claim)->is_up &&
+           !after(claim)->is_paused;
+}
+
+static bool is_cut_off(const struct claim *claim)
+{
+    EACH_QUEEN(queen, claim->names[0]) {
+        if (truth.queen_count - lanes_size(truth_at(queen, claim->time_us)->cuts) >= truth.needed)
+            return false;
+    }
+    return has_right_title(claim);
+}
+
+static bool has_cut_links(const struct claim *claim)
+{
+    EACH_QUEEN(queen, claim->names[0]) {
+        if (!truth_at(queen, claim->time_us)->cuts)
+            return false;
+    }
+    return true;
+}
+
+static bool is_healed(const struct claim *claim)
+{
+    EACH_QUEEN(queen, UINT64_MAX) {
+        if (truth_at(queen, claim->time_us)->cuts)
+            return false;
+    }
+    return true;
+}
+
+static bool steps_down(const struct claim *claim)
+{
+    return before(claim)->role == RAFT_LEADER && after(claim)->role != RAFT_LEADER;
+}
+
+static const struct claim_rule fault_rules[] = {
+    {"@(, the leader,|) (is killed|is stopped|goes down)", has_ended},
+    {"@(, the leader,|) is paused", is_paused},
+    {"@ is (resumed|started)", is_back},
+    {"@(, the leader,|) (is|are) cut off", is_cut_off},
+    {"links of @ are cut", has_cut_links},
+    {"links are healed", is_healed},
+    {"@ (has no majority and |)steps down", steps_down},
+    {0},
+};
+
+bool claim_is_reported(const struct claim *claim, int queen, int64_t time_us)
+{
+    int64_t until_us = claim->is_of_launcher ? truth.now_us : time_us + TRUTH_POLL_US;
+    const struct truth_state *last = truth_at(queen, until_us);
+    for (const struct truth_state *state = truth_at(queen, time_us); state <= last; state++)
+        if (!state->is_up || state->is_paused || state->is_stopping)
+            return false;
+    return true;
+}
+
+static bool is_right_line(enum lanes_line line, const struct truth_state *state)
+{
+    if (state->is_stopping)
+        return true;
+    if (!state->is_up || state->is_paused)
+        return line == (state->is_up ? LANES_LINE_PAUSED : LANES_LINE_DOWN);
+    return line != LANES_LINE_DOWN && line != LANES_LINE_PAUSED;
+}
+
+void claims_check_row(const struct claim_rule *rules, struct claim *claim, int64_t scene_us)
+{
+    bool has_right_lines = true;
+    claim->text = claim->row->text;
+    if (!claims_judge(rules, claim) && !claims_judge(fault_rules, claim))
+        claims_count("the sentence has a judge", false, claim);
+    EACH_QUEEN(queen, UINT64_MAX)
+        has_right_lines &= is_right_line(claim->row->lines[queen - 1], truth_at(queen, scene_us));
+    claims_count("the lines of queens that are down or paused", has_right_lines, claim);
+    if (claim->row->needed)
+        claims_count("the size of a majority", claim->row->needed == truth.needed, claim);
+}

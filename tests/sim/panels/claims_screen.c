@@ -1,0 +1,157 @@
+/* The claims of the header, the tips and the questions, in a cluster whose last fault is long ago. These
+ * sentences stand among other texts, so they are searched at the beginning of each word. */
+#include <stdio.h>
+#include <string.h>
+
+#include "sim/panels/claims.h"
+
+/* The running queen that leads the newest term, or 0. */
+static int find_leader(void)
+{
+    int leader = 0;
+    EACH_QUEEN(queen, truth_running()) {
+        const struct truth_state *state = truth_at(queen, truth.now_us);
+        if (state->role == RAFT_LEADER && (!leader || state->term > truth_at(leader, truth.now_us)->term))
+            leader = queen;
+    }
+    return leader;
+}
+
+/* ---- the header ---- */
+
+static bool is_count_of_queens(const struct claim *claim)
+{
+    int leader = find_leader(), reach = truth_largest_reach(truth_running(), 0);
+    if (leader)
+        reach = lanes_size(truth_running() & ~truth_at(leader, truth.now_us)->cuts);
+    return (int)claim->numbers[0] == reach && (int)claim->numbers[1] == truth.queen_count;
+}
+
+static bool is_leader(const struct claim *claim)
+{
+    int leader = claim_queen(claim->names[0]);
+    return leader == find_leader() && truth_at(leader, truth.now_us)->term == claim->numbers[0];
+}
+
+static bool has_no_leader(const struct claim *claim)
+{
+    (void)claim;
+    return !find_leader();
+}
+
+/* A majority has the index on disk, and no queen that runs knows a higher one. */
+static bool is_commit_index(const struct claim *claim)
+{
+    int holders = 0;
+    EACH_QUEEN(queen, UINT64_MAX) {
+        const struct truth_state *state = truth_at(queen, truth.now_us);
+        holders += state->last_on_disk >= claim->numbers[0];
+        if (truth_running() & TRUTH_BIT(queen) && state->commit > claim->numbers[0])
+            return false;
+    }
+    return holders >= truth.needed;
+}
+
+/* True if a queen still reaches a majority, whichever `failures` of the running queens fail. */
+static bool survives(int failures)
+{
+    uint64_t running = truth_running();
+    for (uint64_t failed = 0; failed <= running; failed++)
+        if (!(failed & ~running) && lanes_size(failed) == failures &&
+            truth_largest_reach(running & ~failed, 0) < truth.needed)
+            return false;
+    return true;
+}
+
+static bool survives_that_many(const struct claim *claim)
+{
+    return survives((int)claim->numbers[0]);
+}
+
+static bool survives_none(const struct claim *claim)
+{
+    (void)claim;
+    return survives(0) && !survives(1);
+}
+
+static bool has_no_majority(const struct claim *claim)
+{
+    (void)claim;
+    return !survives(0);
+}
+
+static bool are_all_up(const struct claim *claim)
+{
+    (void)claim;
+    return lanes_size(truth_running()) == truth.queen_count;
+}
+
+/* ---- tips ---- */
+
+static bool has_uncommitted_entries(const struct claim *claim)
+{
+    const struct truth_state *state = truth_at(claim_queen(claim->names[0]), truth.now_us);
+    return state->last > state->commit;
+}
+
+/* ---- questions ---- */
+
+/* The most queens that one queen reaches after the action of the question. */
+static int reach_after(const struct claim *claim)
+{
+    uint64_t self = TRUTH_BIT(claim->queen);
+    return claim->key == 'K' ? truth_largest_reach(truth_running() & ~self, 0)
+                             : truth_largest_reach(truth_running(), self);
+}
+
+static bool leaves_too_few(const struct claim *claim)
+{
+    return reach_after(claim) < truth.needed && (int)claim->numbers[0] < truth.needed &&
+           (int)claim->numbers[0] >= reach_after(claim) && (int)claim->numbers[1] == truth.queen_count;
+}
+
+static bool leaves_no_majority(const struct claim *claim)
+{
+    return reach_after(claim) < truth.needed && (int)claim->numbers[0] == truth.needed &&
+           (int)claim->numbers[1] == truth.queen_count;
+}
+
+static bool is_replaceable_leader(const struct claim *claim)
+{
+    uint64_t others = truth_running() & ~TRUTH_BIT(claim->queen);
+    return claim->queen == find_leader() && truth_largest_reach(others, 0) >= truth.needed;
+}
+
+static const struct claim_rule screen_rules[] = {
+    {"queens %/%*", is_count_of_queens},
+    {"leader @, term %*", is_leader},
+    {"no leader, term*", has_no_leader},
+    {"commit %*", is_commit_index},
+    {"the cluster survives % more failure*", survives_that_many},
+    {"one (more |)failure stops all writes*", survives_none},
+    {"NO WRITES*", has_no_majority},
+    {"all queens are up*", are_all_up},
+    {"what @ could not commit*", has_uncommitted_entries},
+    {0},
+};
+
+static const struct claim_rule question_rules[] = {
+    {"No majority will be left: only % of % queens*", leaves_too_few},
+    {"No majority will be left: no queen reaches % of %*", leaves_no_majority},
+    {"It is the leader: the others will elect a new one*", is_replaceable_leader},
+    {0},
+};
+
+void claims_check_screen(const char *screen, int key, int queen)
+{
+    struct claim claim = {.time_us = truth.now_us, .key = key, .queen = queen, .context = screen};
+    for (const char *word = screen; *word; word += strcspn(word, " \n"), word += strspn(word, " \n")) {
+        char line[128];
+        snprintf(line, sizeof line, "%.*s", (int)strcspn(word, "\n"), word);
+        claim.text = line;
+        claims_judge(key ? question_rules : screen_rules, &claim);
+    }
+    claim.text = "no warning";
+    if (key && survives(0) && reach_after(&claim) < truth.needed)
+        claims_count("a question warns of the loss of the majority", strstr(screen, "No majority"), &claim);
+}

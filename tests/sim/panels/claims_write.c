@@ -1,0 +1,383 @@
+/* The claims about a write, and about the repair of a log. */
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "sim/panels/claims.h"
+
+static const struct truth_write *write_of(const struct claim *claim)
+{
+    return &truth.writes[claim->value];
+}
+
+static bool has_entry(const struct claim *claim, uint64_t writes)
+{
+    return writes >> claim->value & 1;
+}
+
+/* The queens that have had the entry on disk by the time of the claim. */
+static uint64_t stored_by(const struct claim *claim)
+{
+    uint64_t queens = 0;
+    EACH_QUEEN(queen, UINT64_MAX)
+        for (const struct truth_state *state = truth_at(queen, claim->time_us);
+             state->time_us >= write_of(claim)->sent_us; state--)
+            if (has_entry(claim, state->on_disk))
+                queens |= TRUTH_BIT(queen);
+    return queens;
+}
+
+/* The copies that the author of the entry can count in this state; none unless it leads the term of the entry. */
+static int counted_in(const struct claim *claim, const struct truth_state *state)
+{
+    if (state->role != RAFT_LEADER || state->term != write_of(claim)->term)
+        return 0;
+    int copies = has_entry(claim, state->on_disk);
+    EACH_QUEEN(queen, UINT64_MAX)
+        copies += state->match[queen] >= write_of(claim)->index;
+    return copies;
+}
+
+/* The most copies that the author of the entry has counted until that time. */
+static int counted_by(const struct claim *claim, int64_t time_us)
+{
+    int most = 0;
+    for (const struct truth_state *state = truth_at(write_of(claim)->author, time_us);
+         state->time_us >= write_of(claim)->sent_us; state--)
+        most = MAX(most, counted_in(claim, state));
+    return most;
+}
+
+/* The state in which the queen has committed the entry as a leader, in the turn before the claim; or NULL. */
+static const struct truth_state *commit_by(const struct claim *claim, int queen)
+{
+    EACH_STATE(state, queen) {
+        if (state->role == RAFT_LEADER && state->commit >= write_of(claim)->index &&
+            state[-1].commit < write_of(claim)->index && has_entry(claim, state->in_log) &&
+            state->time_us <= claim->time_us &&
+            state->time_us > truth_at(queen, claim->time_us)->time_us - 100000)
+            return state;
+    }
+    return NULL;
+}
+
+/* ---- the client ---- */
+
+static bool is_own_value(const struct claim *claim)
+{
+    return claim->numbers[0] == claim->value && claim->time_us >= write_of(claim)->sent_us;
+}
+
+static bool has_no_effect(const struct claim *claim)
+{
+    return write_of(claim)->committed_us == TRUTH_NEVER;
+}
+
+static bool has_not_appended(const struct claim *claim)
+{
+    return write_of(claim)->author != claim_queen(claim->names[0]);
+}
+
+static bool is_acknowledged(const struct claim *claim)
+{
+    return write_of(claim)->is_acknowledged && write_of(claim)->committed_us <= claim->time_us;
+}
+
+static bool is_not_acknowledged(const struct claim *claim)
+{
+    return !write_of(claim)->is_acknowledged;
+}
+
+static bool had_no_majority(const struct claim *claim)
+{
+    return counted_by(claim, truth.now_us) < truth.needed && is_not_acknowledged(claim) &&
+           has_no_effect(claim);
+}
+
+/* ---- copies ---- */
+
+static bool is_appended(const struct claim *claim)
+{
+    int queen = claim_queen(claim->names[0]);
+    return queen == write_of(claim)->author && claim->numbers[0] == write_of(claim)->index &&
+           has_entry(claim, truth_at(queen, claim->time_us)->in_log);
+}
+
+static bool has_carried_entry(const struct claim *claim, int from, int to, bool has_arrived)
+{
+    raft_index index = write_of(claim)->index;
+    EACH_MESSAGE(message, from, to) {
+        const struct raft_append_entries *append = &message->content.append_entries;
+        if (message->content.type == RAFT_APPEND_ENTRIES && message->has_arrived == has_arrived &&
+            message->time_us >= write_of(claim)->sent_us && append->prev_log_index < index &&
+            index <= append->prev_log_index + append->entry_count)
+            return true;
+    }
+    return false;
+}
+
+static bool is_sent(const struct claim *claim)
+{
+    EACH_QUEEN(queen, claim->actors) {
+        if (!has_carried_entry(claim, claim_queen(claim->names[0]), queen, false))
+            return false;
+        if (claim->row->receivers & TRUTH_BIT(queen) &&
+            !has_carried_entry(claim, claim_queen(claim->names[0]), queen, true))
+            return false;
+    }
+    return true;
+}
+
+static bool is_unconfirmed(const struct claim *claim)
+{
+    const struct truth_state *leader = truth_at(claim_queen(claim->names[0]), claim->time_us);
+    EACH_QUEEN(queen, UINT64_MAX) {
+        if (leader->match[queen] >= write_of(claim)->index)
+            return false;
+    }
+    return is_sent(claim);
+}
+
+/* The count is not above what is on disk and confirmed, and a majority means a commit. */
+static bool is_right_count(const struct claim *claim, uint64_t copies)
+{
+    return (int)copies <= lanes_size(stored_by(claim)) && (int)copies <= counted_by(claim, claim->time_us) &&
+           ((int)copies < truth.needed || write_of(claim)->committed_us <= claim->time_us);
+}
+
+static bool is_counted(const struct claim *claim)
+{
+    return !(claim->names[0] & ~stored_by(claim)) && is_right_count(claim, claim->numbers[0]) &&
+           (int)claim->numbers[1] == truth.queen_count;
+}
+
+/* Copies of an entry of an earlier term commit nothing, so a row that counts towards the commit must be about
+ * the leader that has made the entry (figure 8 of the Raft paper). */
+static bool is_stored(const struct claim *claim)
+{
+    const struct truth_write *write = write_of(claim);
+    EACH_QUEEN(leader, claim->row->receivers) {
+        const struct truth_state *state = truth_at(leader, claim->time_us - 1);
+        if (state->term != write->term && write->committed_us >= claim->time_us)
+            return false;
+    }
+    return !(claim->names[0] & ~stored_by(claim)) && claim->numbers[0] == write->index;
+}
+
+/* ---- the commit ---- */
+
+static bool is_committed_by_count(const struct claim *claim)
+{
+    const struct truth_state *commit = commit_by(claim, claim_queen(claim->actors));
+    return commit && commit->term == write_of(claim)->term && (int)claim->numbers[0] >= truth.needed &&
+           (int)claim->numbers[0] <= lanes_size(stored_by(claim)) &&
+           (int)claim->numbers[1] == truth.queen_count;
+}
+
+static bool is_committed_in_own_term(const struct claim *claim)
+{
+    const struct truth_state *commit = commit_by(claim, claim_queen(claim->names[0]));
+    return commit && commit->term == write_of(claim)->term && claim->numbers[0] == write_of(claim)->index;
+}
+
+static bool is_committed_in_later_term(const struct claim *claim)
+{
+    const struct truth_state *commit = commit_by(claim, claim_queen(claim->names[0]));
+    return commit && commit->term > write_of(claim)->term && claim->numbers[0] == write_of(claim)->index;
+}
+
+static bool has_learned(const struct claim *claim)
+{
+    EACH_QUEEN(queen, claim->actors) {
+        bool was_told = false;
+        EACH_MESSAGE(message, claim_queen(claim->names[0]), queen)
+            was_told |= message->has_arrived && message->time_us <= claim->time_us &&
+                        message->content.type == RAFT_APPEND_ENTRIES &&
+                        message->content.append_entries.leader_commit >= claim->numbers[0];
+        if (!was_told)
+            return false;
+    }
+    return claim->numbers[0] == write_of(claim)->index && write_of(claim)->committed_us <= claim->time_us;
+}
+
+static bool is_elected(const struct claim *claim)
+{
+    int64_t won_us;
+    return truth_winner(claim->numbers[0], &won_us) == claim_queen(claim->names[0]) &&
+           won_us <= claim->time_us;
+}
+
+/* ---- repairs ---- */
+
+/* The leader that the sentence names after the follower, or else the one to which its arrow points. */
+static int leader_of(const struct claim *claim)
+{
+    return claim_queen(claim->row ? claim->row->receivers : claim->names[1]);
+}
+
+/* True if the leader has had this next index for the follower by the time of the claim. */
+static bool had_next_index(const struct claim *claim, int leader, int follower)
+{
+    raft_term term = truth_at(leader, claim->time_us)->term;
+    for (const struct truth_state *state = truth_at(leader, claim->time_us); state->is_up; state--) {
+        /* A leader that has just sent entries is already further. */
+        if (state->next[follower] == claim->numbers[0] && state->term == term)
+            return true;
+    }
+    return false;
+}
+
+static bool is_guess(const struct claim *claim)
+{
+    return had_next_index(claim, leader_of(claim), claim_queen(claim->names[0]));
+}
+
+static bool is_rejected(const struct claim *claim)
+{
+    int follower = claim_queen(claim->names[0]);
+    bool has_rejected = false, was_sent = false;
+    EACH_MESSAGE(message, follower, leader_of(claim))
+        has_rejected |= message->has_arrived && message->time_us <= claim->time_us &&
+                        message->content.type == RAFT_APPEND_ENTRIES_REPLY &&
+                        !message->content.append_entries_reply.success;
+    EACH_MESSAGE(message, leader_of(claim), follower)
+        was_sent |= message->time_us == claim->time_us && message->content.type == RAFT_APPEND_ENTRIES &&
+                    message->content.append_entries.prev_log_index + 1 == claim->numbers[0];
+    return has_rejected && was_sent;
+}
+
+static bool has_caught_up(const struct claim *claim)
+{
+    int follower = claim_queen(claim->names[0]);
+    for (const struct truth_state *state = truth_at(leader_of(claim), claim->time_us); state->is_up; state--)
+        if (state->match[follower] >= claim->numbers[0])
+            return true;
+    return false;
+}
+
+static bool is_replaced(const struct claim *claim)
+{
+    int queen = claim_queen(claim->names[0]);
+    for (const struct truth_state *state = truth_at(queen, claim->time_us);
+         state->time_us > write_of(claim)->sent_us; state--)
+        if (has_entry(claim, state[-1].in_log) && !has_entry(claim, state->in_log))
+            return true;
+    return false;
+}
+
+static const struct claim_rule row_rules[] = {
+    {"the client sends x=% to @", is_own_value},
+    {"@ does not lead, and redirects it", has_not_appended},
+    {"@ does not take it: *", has_no_effect},
+    {"@ answers the client: success", is_acknowledged},
+    {"no answer from @: outcome unknown", is_not_acknowledged},
+    {"Nobody was lied to: without a majority, x=% got no success.", had_no_majority},
+    {"@ appends it to its log as entry %", is_appended},
+    {"@ sends (a copy|copies) to @", is_sent},
+    {"@ sends it, but no copy is confirmed", is_unconfirmed},
+    {"@ (has|have) it on disk: % of %", is_counted},
+    {"@ (has|have) entry % on disk", is_stored},
+    {"% of %: committed, as a majority has it", is_committed_by_count},
+    {"@, as the leader, commits entry %", is_committed_in_own_term},
+    {"@ commits its own entry, and % with it", is_committed_in_later_term},
+    {"@'s next message says: % is committed", has_learned},
+    {"@ is elected for term %", is_elected},
+    {"@ answers; @ guesses next index %", is_guess},
+    {"@'s log does not match: next index %", is_rejected},
+    {"@ has caught up: match index %", has_caught_up},
+    {"@ replaces x=% with the leader's entries", is_replaced},
+    {0},
+};
+
+/* ---- the title ---- */
+
+static bool is_committed(const struct claim *claim)
+{
+    return write_of(claim)->committed_us <= claim->time_us;
+}
+
+static bool is_committed_in_time(const struct claim *claim)
+{
+    char *unit;
+    double shown = strtod(strstr(claim->text, " in ") + 4, &unit);
+    double shown_us = shown * (strcmp(unit, " ms") == 0 ? 1e3 : 1e6);
+    double late_us = shown_us - (double)(write_of(claim)->committed_us - write_of(claim)->sent_us);
+    return is_committed(claim) && late_us > -100 - shown_us / 50 && late_us < CLAIM_TURN_US + shown_us / 50;
+}
+
+/* The count is that of the leader when it was polled last. */
+static bool is_waiting(const struct claim *claim)
+{
+    const struct truth_write *write = write_of(claim);
+    int64_t polled_us = truth.queens[write->author].polled_us;
+    return write->committed_us > polled_us - CLAIM_TURN_US && write->overruled_us > polled_us &&
+           truth_at(write->author, claim->time_us)->is_up &&
+           (int)claim->numbers[1] == counted_in(claim, truth_at(write->author, polled_us)) &&
+           (int)claim->numbers[2] == truth.queen_count;
+}
+
+static const struct claim_rule title_rules[] = {
+    {"x=%: committed in *", is_committed_in_time},
+    {"x=%: committed", is_committed},
+    {"x=%: waits at % of % copies", is_waiting},
+    {"x=%: replaced, never committed", has_no_effect},
+    {"x=%: refused, nothing was changed", has_no_effect},
+    {"x=%: (outcome unknown|no answer yet)", is_not_acknowledged},
+    {0},
+};
+
+void claims_check_write(const struct write_diagram *write)
+{
+    struct claim claim = {.text = write->title,
+                          .time_us = truth.now_us,
+                          .value = write->value,
+                          .diagram = &write->lanes,
+                          .context = write->title};
+    if (!claims_judge(title_rules, &claim))
+        claims_count("the title has a judge", false, &claim);
+    for (int i = 0; i < write->count; i++) {
+        const struct write_step *step = &write->steps[i];
+        claim.row = &write->lanes.rows[i];
+        claim.actors = step->actors;
+        claim.time_us = step->time_us;
+        if (step->kind == WRITE_FAULT) /* one before the request has no time in the diagram */
+            claim.time_us = step->event->time_us;
+        claims_check_row(row_rules, &claim, step->time_us);
+        if (claim.row->votes && step->kind != WRITE_COMMIT)
+            claims_count("the dots that count copies", is_right_count(&claim, (uint64_t)claim.row->votes),
+                         &claim);
+    }
+}
+
+/* ---- the list of events ---- */
+
+static bool is_never_committed(const struct claim *claim)
+{
+    const struct truth_state *state = truth_at(claim_queen(claim->names[0]), claim->time_us - 1);
+    return state->commit < claim->numbers[0];
+}
+
+/* The queen that the sentence names as the cause was the last leader before the election. */
+static bool has_succeeded(const struct claim *claim)
+{
+    int64_t won_us;
+    raft_term term = claim->numbers[0] - 1;
+    while (term > 0 && !truth_winner(term, &won_us))
+        term--;
+    return is_elected(claim) && truth_winner(term, &won_us) == claim_queen(claim->names[1]);
+}
+
+static const struct claim_rule event_rules[] = {
+    {"@ has caught up with @ to match index %", has_caught_up},
+    {"@ rejects the entries of @: next index %", is_rejected},
+    {"@ answers; @ guesses next index %", is_guess},
+    {"@ drops (entry|entries) % *", is_never_committed},
+    {"@ became leader of term %, % ms after @ *", has_succeeded},
+    {"@ became leader of term %*", is_elected},
+    {0},
+};
+
+void claims_check_event(const char *text, int64_t time_us)
+{
+    claims_judge(event_rules, &(struct claim){.text = text, .time_us = time_us});
+}

@@ -1,0 +1,35 @@
+/* The simulated cluster as hivetop and the launcher see it: the cluster state file, and the answers of the
+ * queens. The simulator and hivetop each have their own `struct node`, so no file includes both, and this
+ * header is the border between them. */
+#ifndef SIM_PANELS_CLUSTER_H
+#define SIM_PANELS_CLUSTER_H
+
+#include "hive/api.h"
+#include "hive/cluster_file.h"
+#include "hive/events.h"
+
+#define CLUSTER_EVENTS 512 /* of one queen */
+
+struct world;
+
+/* Lists the first members of the world, and gives all of them the same clock. With `is_released`, the queens
+ * report only the events that release 1.4.0 reports. */
+void cluster_begin(struct world *world, bool is_released);
+
+const struct hive_cluster_file *cluster_file(void);
+
+/* Does to the queen what the event of the launcher says: KILLED, TERMINATED, DIED, PAUSED, RESUMED or RUN. */
+void cluster_control(int queen, enum hive_event_kind kind);
+
+/* Cuts the links between two sets of queens, or heals all links. */
+void cluster_cut(uint64_t one, uint64_t other);
+void cluster_heal(void);
+
+/* The answer to GET /healthz of a queen that runs. Release it with hive_health_finish. */
+void cluster_health(int queen, struct hive_health *health);
+
+/* Fills in the answer to GET /events?after=N of a queen that runs, with names in place of addresses. Returns
+ * the number of events. */
+size_t cluster_events(int queen, uint64_t after, struct hive_event events[CLUSTER_EVENTS]);
+
+#endif

@@ -1,0 +1,230 @@
+/* The simulator of panels. A user kills, pauses and separates one to nine simulated queens at random, and
+ * writes in between, as with the keys of hivetop. After each poll, what hivetop shows is compared with what
+ * the queens really did. */
+#include <inttypes.h>
+
+#include "client/load.h"
+#include "client/replication_events.h"
+#include "hive/options.h"
+#include "hive/process.h"
+#include "sim/clients.h"
+#include "sim/members.h"
+#include "sim/panels/claims.h"
+#include "sim/panels/cluster.h"
+#include "sim/panels/dashboard.h"
+#include "sim/world.h"
+#include "state/command.h"
+
+#define FOUNDING_US (4000 * MS)
+#define RUN_US      (25000 * MS)
+#define SETTLE_US   (3000 * MS) /* after a fault, in addition to some election timeouts */
+
+static struct user {
+    struct sim_random random;
+    int write_count;
+    /* Where each write was sent last, and whether a redirect has led there. */
+    struct request {
+        int value, queen;
+        bool is_redirected;
+    } requests[TRUTH_WRITES];
+    int64_t fault_us;
+} user;
+
+static void run_until(struct world *world, int64_t until_us)
+{
+    while (world_step(world, until_us))
+        continue;
+    truth_record(world);
+}
+
+/* ---- writes ---- */
+
+static void send_request(struct world *world, struct request *request);
+
+static void take_answer(struct world *world, const struct sim_answer *answer, void *context)
+{
+    struct request *request = context;
+    uint64_t value = (uint64_t)request->value;
+    truth_record(world);
+    if (answer->outcome == SIM_DONE) {
+        truth.writes[value].is_acknowledged = true;
+        dashboard_add_event(request->queen, HIVE_EVENT_WRITE_DONE, value, answer->index);
+    } else if (answer->outcome == SIM_UNKNOWN) {
+        dashboard_add_event(request->queen, HIVE_EVENT_WRITE_UNKNOWN, value, 0);
+    } else if (answer->hint && !request->is_redirected && !truth.writes[value].index) {
+        dashboard_add_event(request->queen, HIVE_EVENT_WRITE_REDIRECTED, value, 307);
+        request->queen = (int)answer->hint;
+        request->is_redirected = true;
+        send_request(world, request);
+    } else {
+        dashboard_add_event(request->queen, HIVE_EVENT_WRITE_REFUSED, value, 503);
+    }
+}
+
+static void send_request(struct world *world, struct request *request)
+{
+    char value[16];
+    snprintf(value, sizeof value, "%d", request->value);
+    struct fsm_command command = {.type = FSM_KV_PUT,
+                                  .key = {.data = LOAD_FOLLOWED_KEY, .size = strlen(LOAD_FOLLOWED_KEY)},
+                                  .value = {.data = value, .size = strlen(value)}};
+    dashboard_add_event(request->queen, HIVE_EVENT_WRITE_SENT, (uint64_t)request->value, 0);
+    world_write(world, (unsigned)request->queen, &command, take_answer, request);
+}
+
+static void write_to(struct world *world, int queen)
+{
+    if (user.write_count == TRUTH_WRITES - 1)
+        return;
+    int value = ++user.write_count;
+    user.requests[value] = (struct request){.value = value, .queen = queen};
+    truth.writes[value].sent_us = truth.now_us;
+    send_request(world, &user.requests[value]);
+}
+
+/* ---- faults ---- */
+
+/* Half of the time the leader, and otherwise any queen. */
+static int choose_queen(struct world *world)
+{
+    const struct node *leader = world_leader(world);
+    if (leader && sim_random_chance(&user.random, 500))
+        return (int)leader->number;
+    return (int)sim_random_between(&user.random, 1, truth.queen_count);
+}
+
+/* Starts or resumes some queens. If all run then, it heals the links and the disks. */
+static void repair(struct world *world)
+{
+    EACH_QUEEN(queen, ~truth_running()) {
+        cluster_control(queen, world->nodes[queen].is_paused ? HIVE_EVENT_RESUMED : HIVE_EVENT_RUN);
+        if (sim_random_chance(&user.random, 500))
+            return;
+        run_until(world, world->now_us + 100);
+    }
+    EACH_QUEEN(queen, UINT64_MAX)
+        world->nodes[queen].slow_factor = 1;
+    cluster_heal();
+}
+
+static void inject_fault(struct world *world, int queen)
+{
+    static const enum hive_event_kind signals[] = {HIVE_EVENT_KILLED, HIVE_EVENT_KILLED, HIVE_EVENT_PAUSED,
+                                                   HIVE_EVENT_TERMINATED, HIVE_EVENT_DIED};
+    uint64_t choice = sim_random_below(&user.random, 11), self = TRUTH_BIT(queen);
+    uint64_t others = sim_random_next(&user.random) & ~self;
+    if (choice < sizeof signals / sizeof *signals) {
+        if (truth_running() & self)
+            cluster_control(queen, signals[choice]);
+    } else if (choice < 7) {
+        cluster_cut(self, ~self);
+    } else if (choice == 7) {
+        cluster_cut(~others, others);
+    } else if (choice == 8) {
+        cluster_cut(self, TRUTH_BIT(1 + others % (uint64_t)truth.queen_count) & ~self);
+    } else if (choice == 9) {
+        world->nodes[queen].slow_factor = 3;
+    } else {
+        members_request_change(world, MEMBERS_TRANSFER, NULL);
+    }
+}
+
+/* Does one thing, and returns the time until the next. That is often so short that a fault meets a write. */
+static int64_t act(struct world *world)
+{
+    uint64_t choice = sim_random_below(&user.random, 10);
+    if (choice < 3) {
+        write_to(world, choose_queen(world));
+    } else {
+        if (choice < 7)
+            inject_fault(world, choose_queen(world));
+        else
+            repair(world);
+        user.fault_us = world->now_us;
+    }
+    if (sim_random_chance(&user.random, choice < 3 ? 600 : 300))
+        return sim_random_between(&user.random, 1,
+                                  3 * (world->config.delay_max_us + world->config.disk_max_us));
+    return sim_random_chance(&user.random, 80) ? 6000 * MS : sim_random_between(&user.random, 1, 1500 * MS);
+}
+
+/* ---- runs ---- */
+
+static bool is_settled(const struct world *world)
+{
+    int64_t elections_us = 6 * world->config.raft.election_timeout_max_ms * MS;
+    return !world->drop_per_mille && world->now_us - user.fault_us > SETTLE_US + elections_us;
+}
+
+static void run(uint64_t seed)
+{
+    static const bool no_faults[1];
+    struct world *world = world_create(&(struct world_options){
+        .seed = seed, .founders = 1 + seed % TRUTH_QUEENS, .faults_ms = RUN_US / MS, .kept = no_faults});
+    user = (struct user){.random = sim_random_stream(seed, 20)};
+    world->config.is_upgraded = false;
+    if (sim_random_chance(&user.random, 600))
+        clients_stop(world->clients);
+    cluster_begin(world, sim_random_chance(&user.random, 250));
+    truth_begin(world);
+    while (!world_leader(world) || world->now_us < FOUNDING_US)
+        run_until(world, world->now_us + 100 * MS);
+    dashboard_begin();
+    int64_t action_us = world->now_us + 1, poll_us = world->now_us, end_us = world->now_us + RUN_US;
+    while (world->now_us < end_us) {
+        run_until(world, action_us < poll_us ? action_us : poll_us);
+        if (world->now_us >= poll_us) {
+            dashboard_poll(is_settled(world));
+            poll_us = world->now_us + sim_random_between(&user.random, 100 * MS, TRUTH_POLL_US);
+        } else {
+            int64_t pause_us = act(world);
+            action_us = world->now_us + pause_us;
+        }
+    }
+    dashboard_finish();
+    world->witness = NULL;
+    world_destroy(world);
+    truth_finish();
+}
+
+struct options {
+    int64_t seed, runs;
+};
+
+static const struct hive_option options_table[] = {
+    {.name = "seed",
+     .type = HIVE_OPTION_INT,
+     .offset = offsetof(struct options, seed),
+     .argument = "N",
+     .min = 1,
+     .max = INT64_MAX,
+     .help = "Begin with this seed (1)"},
+    {.name = "runs",
+     .type = HIVE_OPTION_INT,
+     .offset = offsetof(struct options, runs),
+     .argument = "N",
+     .min = 1,
+     .max = INT32_MAX,
+     .help = "Run N seeds (1)"},
+    {0},
+};
+
+static const struct hive_command command = {
+    .name = "panels",
+    .summary = "Compare what hivetop shows with what simulated queens did",
+    .synopsis = "",
+    .options = options_table,
+};
+
+int main(int argc, char **argv)
+{
+    struct options options = {.seed = 1, .runs = 1};
+    struct hive_error error = {0};
+    hive_process_begin();
+    int code = hive_options_parse(&command, argc, argv, &options, NULL, &error);
+    if (code)
+        return code > 0 ? HIVE_EXIT_OK : hive_options_usage_error(&command, &error);
+    for (int64_t i = 0; i < options.runs; i++)
+        run((uint64_t)options.seed + (uint64_t)i);
+    return claims_report() ? HIVE_EXIT_OK : HIVE_EXIT_FAILED;
+}

@@ -1,0 +1,116 @@
+/* What really happened in a simulated cluster: the state and the disk of each queen at each moment, every
+ * message, and the fate of each write of the user. It is taken from the simulator, and never from the events
+ * that queens report. Queens are numbered from 1, and bit 0 of a set stands for q1, as in a diagram. Times are
+ * Unix times in microseconds. */
+#ifndef SIM_PANELS_TRUTH_H
+#define SIM_PANELS_TRUTH_H
+
+#include "raft/raft.h"
+
+#define TRUTH_QUEENS     9
+#define TRUTH_WRITES     64 /* their values begin at 1 */
+#define TRUTH_EPOCH_US   INT64_C(1790000000000000)
+#define TRUTH_POLL_US    500000 /* the longest time between two polls */
+#define TRUTH_NEVER      INT64_MAX
+#define TRUTH_BIT(queen) (UINT64_C(1) << ((queen)-1))
+
+/* A queen, from `time_us` until its next state. */
+struct truth_state {
+    int64_t time_us;
+    bool is_up, is_paused, is_stopping;
+    enum raft_role role;
+    raft_term term;
+    int vote, leader;
+    raft_index last, commit, last_on_disk;
+    /* A bit for each write whose entry it has. */
+    uint64_t in_log, on_disk;
+    /* The queens to which its links are cut. */
+    uint64_t cuts;
+    /* Of a leader, by the number of the peer. */
+    raft_index next[TRUTH_QUEENS + 1], match[TRUTH_QUEENS + 1];
+};
+
+/* A message that was sent, or has arrived. */
+struct truth_message {
+    int64_t time_us;
+    bool has_arrived;
+    /* Its pointers are not valid. */
+    struct raft_message content;
+};
+
+struct truth_write {
+    int64_t sent_us;
+    /* Of its entry; 0: it has none. */
+    raft_index index;
+    raft_term term;
+    int author;
+    /* When its entry was first committed, or another one at its index. */
+    int64_t committed_us, overruled_us;
+    bool is_acknowledged;
+};
+
+struct truth_queen {
+    struct truth_state *states;
+    size_t count, capacity;
+    /* When the dashboard last got its events. */
+    int64_t polled_us;
+};
+
+struct truth_link {
+    struct truth_message *messages;
+    size_t count, capacity;
+};
+
+struct truth {
+    uint64_t seed;
+    int queen_count, needed;
+    int64_t now_us, election_timeout_us;
+    struct truth_queen queens[TRUTH_QUEENS + 1];
+    /* By sender and receiver. */
+    struct truth_link links[TRUTH_QUEENS + 1][TRUTH_QUEENS + 1];
+    struct truth_write writes[TRUTH_WRITES];
+};
+
+extern struct truth truth;
+
+/* Loops over the queens of a set, the states of a queen, and the messages from one queen to another. */
+#define EACH_QUEEN(queen, set)                                                                               \
+    for (int queen = 1; queen <= truth.queen_count; queen++)                                                 \
+        if ((set)&TRUTH_BIT(queen))
+#define EACH_STATE(state, queen)                                                                             \
+    for (const struct truth_state *state = truth.queens[queen].states;                                       \
+         state < truth.queens[queen].states + truth.queens[queen].count; state++)
+#define EACH_MESSAGE(message, from, to)                                                                      \
+    for (size_t at_ = 0; at_ < truth.links[from][to].count; at_++)                                           \
+        for (const struct truth_message *message = &truth.links[from][to].messages[at_]; message;            \
+             message = NULL)
+
+struct world;
+
+/* Records what happens in the world from now on, until truth_finish. */
+void truth_begin(struct world *world);
+void truth_finish(void);
+
+/* Records the states of all queens, after a change from outside such as a fault. */
+void truth_record(struct world *world);
+
+/* The state of the queen after everything that happened at this time. */
+const struct truth_state *truth_at(int queen, int64_t time_us);
+
+/* The winner of the term, or 0. Stores the time of the win in `*won_us`, or TRUTH_NEVER. */
+int truth_winner(raft_term term, int64_t *won_us);
+
+/* The queens that have voted for the candidate in the term until this time, including the candidate. */
+uint64_t truth_voters(int candidate, raft_term term, int64_t time_us);
+
+/* The queens that were candidates in the term. */
+uint64_t truth_candidates(raft_term term);
+
+/* The queens that run, and are not paused. */
+uint64_t truth_running(void);
+
+/* The largest number of these queens that one of them reaches, including itself, if the links between `side`
+ * and the other queens are cut in addition to those that are cut now. */
+int truth_largest_reach(uint64_t queens, uint64_t side);
+
+#endif
