@@ -37,11 +37,10 @@ def retire_machine(user):
         user.shell.run("[ $drone != $here ] || hive data move $data $there")
     drain = user.shell.run("hive drain $here --wait")
     staying = [entry for entry in user.listed_data() if entry["drone_name"] == here]
-    removal = user.shell.attempt("launcher remove $here")
-    if removal.status and staying and "--force" in removal.said:
-        user.questions += 1
-        removal = user.shell.attempt("launcher remove $here --force")
-    removal.require_success()
+    if staying:
+        user.remove("launcher remove $here")
+    else:
+        user.shell.run("launcher remove $here")
     user.back_up()
     for entry in staying:
         if "task" in entry and entry["name"].split("/")[-1] not in drain.said:  # only the data of an owner has that field

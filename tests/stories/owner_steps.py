@@ -4,7 +4,7 @@ import json
 
 from shell import Wrong
 from step import in_application, step
-from user import ALONE, BLOG, READ_ROWS
+from user import ALONE, BLOG, READ_ROWS, owner_of
 
 MOST_ADVICE = 20  # more commands than a story has copies
 
@@ -80,6 +80,16 @@ def look_twice(user):
     look(user)
 
 
+@step(in_application)
+def write_with_job(user):
+    """A job that names the application adds a row to its real data while the database is stopped."""
+    owner, row = user.known.owner, str(user.new_number())
+    user.stop()
+    user.run_on_data(owner, f"hive run -w --job --name db --data --env HIVE_APPLICATION={owner} -- sh -c 'echo {row} >>$HIVE_DATA/rows'")
+    user.known.rows = [*user.known.rows, row]
+    user.start(owner)
+
+
 @step(lambda known: known.owner and has_no_blog(known) and ALONE not in known.left_at)
 def try_out(user):
     """While the application is down, the user tries a service of the same name, writes to it, and deletes its data."""
@@ -108,7 +118,25 @@ def remove_application(user):
     user.known.blog_rows = None
 
 
-@step(weight=2)
+@step(lambda known: set(known.left_at) - {known.owner}, weight=2)
+def delete_originals(user):
+    """The user deletes the data of former owners by its full name. If one returns, there is nothing to ask."""
+    for entry in user.shell.peek_json("hive data")["directories"]:
+        owner, name = owner_of(entry), entry["name"].split("/")[-1]
+        if (owner, name) not in user.wanted_data():
+            user.shell.run(f"hive data delete {owner}/{name}")
+    user.known.left_at.clear()
+
+
+@step()
+def discard_old_copies(user):
+    """The user discards each old copy, with --force if Hive asks for that."""
+    for entry in user.shell.peek_json("hive data")["copies"]:
+        user.select(entry, ".copies[0]")
+        user.remove("hive data discard $data $drone $directory")
+
+
+@step()
 def follow_advice(user):
     """The user pastes each command for removing a copy that 'hive data' prints, until it has no more advice."""
     for _ in range(MOST_ADVICE):

@@ -21,6 +21,10 @@ SERVER = ["sh", "-c", 'touch "$HIVE_STORY/started-$VERSION"; exec sleep 9999']
 MIGRATION = ["sh", "-c", 'cd "$HIVE_STORY"; touch begun-$SCHEMA; while [ -e slow-$SCHEMA ]; do sleep 0.3; done; touch migrated-$SCHEMA']
 
 
+def owner_of(entry):
+    return entry["application"] or ALONE
+
+
 @dataclasses.dataclass
 class Knowledge:
     """What the user knows of the cluster. A backup saves it, and a restore of the whole cluster brings it back."""
@@ -71,16 +75,27 @@ class User:
         listing = self.shell.peek_json("hive data")
         return listing["directories"] + listing["copies"]
 
+    def select(self, entry, selection):
+        """Sets $data, $drone and $directory to an entry of 'hive data'. The script finds that entry with a filter for jq."""
+        fields = '"\\(.name) \\(.drone_name) \\(.directory)"'
+        self.shell.lines.append(f"read -r data drone directory < <(hive data --json | jq -r '{selection} | {fields}')")
+        self.shell.environment.update(data=entry["name"], drone=entry["drone_name"], directory=entry["directory"])
+
     def locate(self, owner, name="db.1"):
-        """Looks the data of an owner up in 'hive data', and sets the variables $data, $drone and $directory."""
+        """Selects the data of an owner, and returns its entry."""
         for entry in self.shell.peek_json("hive data")["directories"]:
-            if (entry["application"] or ALONE) == owner and entry["name"].endswith(name):
-                selection = f'.directories[] | select(.application == {json.dumps(owner or None)} and (.name | endswith("{name}")))'
-                self.shell.lines.append(f"read -r data drone directory < <(hive data --json | jq -r '{selection} | "
-                                        '"\\(.name) \\(.drone_name) \\(.directory)"\')')
-                self.shell.environment.update(data=entry["name"], drone=entry["drone_name"], directory=entry["directory"])
+            if owner_of(entry) == owner and entry["name"].endswith(name):
+                self.select(entry, f'.directories[] | select(.application == {json.dumps(owner or None)} and (.name | endswith("{name}")))')
                 return entry
         raise Wrong("rows", f"'hive data' does not list {owner}/{name}")
+
+    def remove(self, command):
+        """Runs a command that removes files, and repeats it with --force if Hive asks for that."""
+        result = self.shell.attempt(command)
+        if result.status and "--force" in result.said:
+            self.questions += 1
+            result = self.shell.attempt(f"{command} --force")
+        result.require_success()
 
     def choose_drones(self):
         """Sets $here to the drone of the database, and $there to another one. Returns the name of the first."""
@@ -174,7 +189,7 @@ class User:
         if all("used_at_ms" in entry for entry in choices.values()) and len(choices) > 1:
             wanted = [max(choices, key=lambda command: choices[command]["used_at_ms"])]
         else:
-            wanted = [command for command, entry in choices.items() if (entry["application"] or ALONE) == self.known.owner]
+            wanted = [command for command, entry in choices.items() if owner_of(entry) == self.known.owner]
         if not wanted:
             raise Wrong("advice", f"no command that Hive offers leads to the latest rows:\n{question.said}")
         self.questions += 1
@@ -217,9 +232,11 @@ class User:
         return result.require_success()
 
     def restore_database(self, backup, drone=""):
-        """Puts the rows of a backup back, from the file that the manual names if the backup has it."""
-        self.locate(self.known.owner)
-        result = self.restore_data(backup, ["db.1.tar", f"{backup.known.owner}+db.1.tar"], drone)
+        """Puts the rows of a backup back. As in the manual, the short name db.1 goes with db.1.tar, and a full name with its own file."""
+        file_names = [f"{backup.known.owner}+db.1.tar", "db.1.tar"]
+        if self.locate(self.known.owner)["name"] == "db.1":
+            file_names.reverse()
+        result = self.restore_data(backup, file_names, drone)
         self.expect_rows(backup.known.rows)
         return result
 
