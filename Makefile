@@ -120,7 +120,7 @@ help: ## List the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 run: all ## Build, launch 5 queens and 3 drones, and open hivetop on them
-	@$(BIN)/launcher --queens 5 --drones 3 --load --top
+	@$(BIN)/launcher --queens 5 --drones 3 --top
 
 # ---- compiling ----
 

@@ -9,7 +9,7 @@ from processes import is_alive
 
 def test_start_kill_election_restart_and_stop(state, open_terminal):
     terminal = open_terminal(state.environment, columns=120, rows=40)
-    terminal.type(f"{LAUNCHER} --queens 5 --drones 3 --load --top; echo status-$?")
+    terminal.type(f"{LAUNCHER} --queens 5 --drones 3 --top; echo status-$?")
     terminal.press("Enter")
     terminal.await_queens(5)
     terminal.await_text("Try it: press K to kill the leader")
