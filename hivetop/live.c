@@ -272,11 +272,10 @@ static void take_key(struct live *live, int key)
                                              : input_key(&app->ui, shown, key);
     if (reactions & REACTION_QUIT)
         live->is_over = true;
-    if (reactions & (REACTION_ACT | REACTION_SUBMIT))
-        app->ui.has_tip = false;
     if (reactions & REACTION_ACT) {
         size_t count;
         const struct action *actions = question_actions(&app->ui, &count);
+        app->ui.has_tried[actions->kind] = true;
         action_client_act(&app->action_client, actions, count);
     }
     if (reactions & REACTION_SUBMIT)
@@ -342,7 +341,7 @@ int app_run_live(struct app *app, const struct app_options *options, struct hive
 {
     struct live live = {.app = app, .is_urgent = true};
     use_config(app, options);
-    app->ui.has_tip = app->ui.selection.awaits_leader = !app->playback.replay;
+    app->ui.selection.awaits_leader = !app->playback.replay;
     if (options->ends_cluster) {
         snprintf(app->ui.rights.own_cluster, sizeof app->ui.rights.own_cluster, "%s", app->model.cluster);
         app->ui.rights.keeps_own_data = app->model.is_kept;

@@ -7,7 +7,8 @@
 #include "client/story.h"
 #include "model/model_private.h"
 
-#define WRITES_KEPT 4
+#define WRITES_KEPT  4
+#define ENTRIES_KEPT 32 /* more writes than the picture of the logs has room for */
 
 /* How an event is shown; without a row, it is a step of an election. */
 static const struct {
@@ -155,16 +156,21 @@ void model_settle_story(struct model *model)
     model->has_open_story = false;
 }
 
-/* A write has dozens of events, which must not displace those of elections. */
+/* A write has dozens of events, which must not displace those of elections. The event of the leader that has
+ * appended the write stays longer, since it names the entry in the picture of the logs. */
 static void forget_old_writes(struct hive_story *story, uint64_t value)
 {
     size_t end = 0, kept = 0;
     for (size_t i = 0; i < story->count; i++)
         if (story->items[i].kind == HIVE_EVENT_WRITE_SENT && story->items[i].from + WRITES_KEPT <= value)
             end = i;
-    for (size_t i = 0; i < story->count; i++)
-        if (i >= end || story->items[i].kind < HIVE_EVENT_APPENDED)
-            story->items[kept++] = story->items[i];
+    for (size_t i = 0; i < story->count; i++) {
+        const struct hive_event *event = &story->items[i];
+        bool names_entry = event->kind == HIVE_EVENT_APPENDED && !event->peer[0];
+        if (i >= end || event->kind < HIVE_EVENT_APPENDED ||
+            (names_entry && event->from + ENTRIES_KEPT > value))
+            story->items[kept++] = *event;
+    }
     story->count = kept;
 }
 

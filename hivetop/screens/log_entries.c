@@ -35,7 +35,8 @@ static void layout(struct ui *ui, void *state, struct view *view)
 
     const struct rows *queens = &view->rows[UI_PANEL_QUEENS];
     const struct hive_event *drop = raft_log_drop(view->model, NULL, shown->back);
-    shown->strip = (struct log_strip){queens->nodes, queens->count, drop ? drop->from : divergence, drop};
+    shown->strip =
+        (struct log_strip){queens->nodes, queens->count, drop ? drop->from : divergence, drop, true};
     int rows = view->panels.body.rows - queens->count - 4; /* two headings, the indexes and an empty row */
     uint64_t listed = (uint64_t)MIN(MAX(rows, 1), HIVE_LOG_ENTRIES);
     shown->first = last > listed ? last - listed + 1 : 1;

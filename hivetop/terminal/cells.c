@@ -141,10 +141,24 @@ size_t cells_fitting(const char *text, int width)
     return blank ? blank : bytes;
 }
 
+/* Returns the columns of `text` up to its last blank or comma within `width`. If not even the first word
+ * fits, it returns `width`. */
+static int whole_words_width(const char *text, int width)
+{
+    int whole = width, rune_width;
+    wchar_t rune;
+    for (int used = 0; next_rune(&text, &rune, &rune_width) && used < width; used += rune_width)
+        if (used > 0 && (rune == L' ' || rune == L','))
+            whole = used + 1;
+    return whole;
+}
+
 int cells_put(struct cells *cells, int column, int row, int width, enum style style, const char *text)
 {
     int total = cells_width(text);
     int room = total <= width ? width : width - 1; /* the last column is for the sign that the text was cut */
+    if (total > width && cells->keeps_words)
+        room = whole_words_width(text, room);
     int used = 0, rune_width;
     wchar_t rune;
     while (next_rune(&text, &rune, &rune_width) && used + rune_width <= room) {

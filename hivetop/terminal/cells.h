@@ -65,6 +65,8 @@ struct cells {
     int cursor_column, cursor_row;
     /* Characters beyond ASCII may be used. */
     bool unicode;
+    /* Text that is too long is cut between words, so that no name is shown in part. */
+    bool keeps_words;
 };
 
 /* A rectangle. Nothing is drawn into one without rows or columns. */

@@ -74,3 +74,8 @@ bool ui_is_replay(const struct ui *ui)
 {
     return ui->moment.replay[0];
 }
+
+bool ui_is_for_scripts(const struct ui *ui)
+{
+    return ui->is_print_out && !ui->is_export;
+}

@@ -109,8 +109,8 @@ struct ui {
     int64_t interval_ms;
     /* Until then (monotonic), y is the habitual answer to a key that changes the cluster, and not a key. */
     int64_t habit_until_ms;
-    /* No action was carried out yet: a line says what to try. */
-    bool has_tip;
+    /* The kinds of actions that the user has requested. The tips go on to the others. */
+    bool has_tried[ACTION_COUNT];
     /* Drawn without selection and keys, for scripts; or, as an export, for people. */
     bool is_print_out, is_export;
 
@@ -144,5 +144,8 @@ unsigned press_reply(const struct press *press, enum event_level level, const ch
 bool ui_is_now(const struct ui *ui);
 bool ui_is_past(const struct ui *ui);
 bool ui_is_replay(const struct ui *ui);
+
+/* True for the frame of --once. Scripts read it, so it has only tables and lists, and hides no figure. */
+bool ui_is_for_scripts(const struct ui *ui);
 
 #endif

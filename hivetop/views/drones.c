@@ -7,6 +7,7 @@
 #include "views/view.h"
 
 #define NAME_WIDTH 14
+#define MORE       " ..."
 
 static void fill_state(const struct view *view, const struct node *node, int width, struct field *field)
 {
@@ -115,10 +116,43 @@ _Static_assert(sizeof columns / sizeof *columns - 1 <= TABLE_COLUMNS, "raise TAB
 
 #define NAME 1 /* the index of that column */
 
+bool view_is_idle_drone(const struct view *view, const struct node *node)
+{
+    const struct hive_drone_health *drone = summary_drone(&view->summary, node->address);
+    bool is_well = node->health.ready && !view_is_stale(node) && !(drone && drone->is_draining) &&
+                   !diagnosis_is_unwell(view->model, &view->summary, node);
+    bool is_unused = !node->health.running && !node->health.done && !node->health.failed;
+    return is_well && is_unused && node != view->selected && !ui_is_marked(view->ui, node);
+}
+
+/* Draws "100 idle: d1 d2 d3 ...", with as many names as fit. A click on a name selects the drone. */
+static void draw_idle(const struct view *view, struct cells *cells, struct area line)
+{
+    const struct model *model = view->model;
+    char text[HIVE_ADDRESS_BYTES + 1];
+    int idle = (int)(model->node_count - model->queen_count) - view->rows[UI_PANEL_DRONES].count;
+    snprintf(text, sizeof text, "   %d idle:", idle);
+    int used = cells_put(cells, line.column, line.row, line.columns, STYLE_NORMAL, text);
+    for (size_t i = model->queen_count; i < model->node_count; i++) {
+        if (!view_is_idle_drone(view, model->nodes[i]))
+            continue;
+        snprintf(text, sizeof text, " %s", model->nodes[i]->name);
+        if (used + cells_width(text) + cells_width(MORE) > line.columns) {
+            cells_put(cells, line.column + used, line.row, line.columns - used, STYLE_NORMAL, MORE);
+            return;
+        }
+        cells_tag(cells, line.column + used, line.row, cells_width(text), TAG(TAG_NODE, i));
+        used += cells_put(cells, line.column + used, line.row, line.columns - used, STYLE_NORMAL, text);
+    }
+}
+
 void view_drones(const struct view *view, struct cells *cells, struct area area)
 {
+    area.rows -= view->panels.has_drones_in_line;
     if (area.rows < 1)
         return;
+    if (view->panels.has_drones_in_line)
+        draw_idle(view, cells, view_below(area, MIN(area.rows, 1 + view->rows[UI_PANEL_DRONES].count)));
     struct column own[sizeof columns / sizeof *columns];
     struct place places[TABLE_COLUMNS];
     char title[64];
@@ -130,59 +164,4 @@ void view_drones(const struct view *view, struct cells *cells, struct area area)
     snprintf(title, sizeof title, "DRONES %d/%d", view->summary.drones_up, view->summary.drones);
     view_table(view, cells, area, UI_PANEL_DRONES, title, own, places);
     view_rule(cells, area, view_is_focused(view, UI_PANEL_DRONES));
-}
-
-#define IDLE   " idle    "
-#define MORE   "..."
-#define INDENT 3
-
-bool view_is_idle_drone(const struct view *view, const struct node *node)
-{
-    const struct hive_drone_health *drone = summary_drone(&view->summary, node->address);
-    bool is_well = node->health.ready && !view_is_stale(node) && !(drone && drone->is_draining) &&
-                   !diagnosis_is_unwell(view->model, &view->summary, node);
-    return is_well && !node->health.running && !node->health.failed && node != view->selected &&
-           !ui_is_marked(view->ui, node);
-}
-
-/* "d1 idle    d2 idle" if that fits, and otherwise "100 idle: d1 d2 d3 ...". */
-static void draw_idle(const struct view *view, struct cells *cells, struct area line)
-{
-    const struct model *model = view->model;
-    char text[HIVE_ADDRESS_BYTES + sizeof IDLE];
-    int count = 0, width = INDENT, used = INDENT;
-    for (size_t i = model->queen_count; i < model->node_count; i++) {
-        bool is_idle = view_is_idle_drone(view, model->nodes[i]);
-        count += is_idle;
-        width += is_idle ? cells_width(model->nodes[i]->name) + cells_width(IDLE) : 0;
-    }
-    snprintf(text, sizeof text, "%d idle: ", count);
-    if (width > line.columns)
-        used += cells_put(cells, line.column + used, line.row, line.columns - used, STYLE_NORMAL, text);
-    for (size_t i = model->queen_count; i < model->node_count; i++) {
-        if (!view_is_idle_drone(view, model->nodes[i]))
-            continue;
-        snprintf(text, sizeof text, "%s%s", model->nodes[i]->name, width > line.columns ? " " : IDLE);
-        if (--count > 0 && used + cells_width(text) + cells_width(MORE) > line.columns) {
-            cells_put(cells, line.column + used, line.row, line.columns - used, STYLE_NORMAL, MORE);
-            return;
-        }
-        cells_tag(cells, line.column + used, line.row, cells_width(text), TAG(TAG_NODE, i));
-        used += cells_put(cells, line.column + used, line.row, line.columns - used, STYLE_NORMAL, text);
-    }
-}
-
-void view_drones_in_line(const struct view *view, struct cells *cells, struct area area)
-{
-    char title[64];
-    if (area.rows < 2)
-        return;
-    area.rows--;
-    snprintf(title, sizeof title, "DRONES %d/%d", view->summary.drones_up, view->summary.drones);
-    if (view->rows[UI_PANEL_DRONES].count)
-        view_drones(view, cells, area);
-    else
-        view_heading(cells, area, &(struct heading){.title = title});
-    int row = area.row + MIN(area.rows, 1 + view->rows[UI_PANEL_DRONES].count);
-    draw_idle(view, cells, (struct area){area.column, row, area.columns, 1});
 }

@@ -5,6 +5,7 @@
 #include <sys/param.h>
 
 #include "ui/raft_log.h"
+#include "views/raft_log.h"
 #include "views/ring.h"
 
 #define ARRIVAL            0.7 /* the part of a step in which its arrows move */
@@ -221,11 +222,12 @@ void view_election(const struct view *view, struct cells *cells, struct area are
     const struct write_diagram *write = view->election.write;
     if (area.rows <= ELECTION_HEAD_ROWS || !view->election.lanes->row_count)
         return;
-    char age[FORMAT_BYTES], tail[FORMAT_BYTES + 16];
+    char age[FORMAT_BYTES], tail[FORMAT_BYTES + sizeof WHOLE_KEY_TEXT + 16];
     int64_t since_us = election->is_won ? election->won_us : election->begin_us;
     int64_t age_ms = view->model->unix_ms - (write->count ? write->begin_us : since_us) / 1000;
     format_age(age_ms > 0 ? age_ms : 0, age);
-    snprintf(tail, sizeof tail, election->is_won || write->count ? "%s ago" : "for %s", age);
+    const char *key = write->count && !view->panels.log.rows ? WHOLE_KEY_TEXT "; " : "";
+    snprintf(tail, sizeof tail, election->is_won || write->count ? "%s%s ago" : "%sfor %s", key, age);
     if (view->election.is_replay)
         draw_heading(view, cells, area, " REPLAY ", STYLE_TITLE_NOTE);
     else

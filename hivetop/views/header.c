@@ -95,7 +95,10 @@ static void write_tasks(const struct view *view, struct part *part)
         return;
     const struct hive_task_counts *tasks = &summary->leader->health.tasks;
     long long running = tasks->running, waiting = tasks->pending + tasks->assigned;
-    WRITE(*part, "tasks %lld running, %lld waiting", running, waiting);
+    if (waiting || ui_is_for_scripts(view->ui))
+        WRITE(*part, "tasks %lld running, %lld waiting", running, waiting);
+    else if (running)
+        WRITE(*part, "tasks %lld running", running);
 }
 
 void view_header(const struct view *view, struct cells *cells, struct area area)
@@ -130,7 +133,8 @@ void view_header(const struct view *view, struct cells *cells, struct area area)
     else
         WRITE(parts[2], "%s", absence);
     WRITE(parts[3], "commit %s%llu", old, commit);
-    if (summary->leader && rate >= 0)
+    bool is_rate_wanted = rate >= 1 || view->model->load.rate || ui_is_for_scripts(view->ui);
+    if (summary->leader && rate >= 0 && is_rate_wanted)
         WRITE(parts[3], "commit %llu +%.0f/s", commit, rate);
     if (!model_is_known(view->model, commit) || (!commit && summary->may_work_unseen))
         parts[3].text[0] = '\0';

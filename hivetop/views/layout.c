@@ -5,7 +5,6 @@
 #include <sys/param.h>
 
 #include "hive/memory.h"
-#include "model/diagnosis.h"
 #include "model/model.h"
 #include "terminal/cells.h"
 #include "ui/messages.h"
@@ -17,7 +16,9 @@
 #include "views/view.h"
 
 #define COMMITS_SECONDS 60
-#define COMMITS_MIN     10 /* in that time; elections and registrations make a few */
+/* The commits in that time that count as a load. Elections, registrations and the user's keys make fewer. */
+#define COMMITS_MIN        60
+#define SCRIPT_COMMITS_MIN 10
 
 static void make_rows(struct view *view)
 {
@@ -46,19 +47,13 @@ static void scroll_lists(const struct view *view, struct ui *ui, struct rows *pa
     ui_scroll_events(ui, view->model);
 }
 
-/* Scripts read that frame, so it has only tables and lists. */
-static bool is_for_scripts(const struct ui *ui)
-{
-    return ui->is_print_out && !ui->is_export;
-}
-
-/* None while the user looks at the list of drones. */
+/* Counts the drones that can share a line: none for scripts, or while the user looks at their list. */
 static int count_idle_drones(const struct view *view)
 {
     const struct model *model = view->model;
     const struct lists *lists = &view->ui->lists;
     int count = 0;
-    if (lists->find[0] || lists->is_filtered || lists->sort != SORT_NAME ||
+    if (lists->find[0] || lists->is_filtered || lists->sort != SORT_NAME || ui_is_for_scripts(view->ui) ||
         (view->selected && view->selected->role == HIVE_ROLE_DRONE))
         return 0;
     for (size_t i = model->queen_count; i < model->node_count; i++)
@@ -76,13 +71,13 @@ static void drop_idle_drones(struct view *view)
     rows->count = kept;
 }
 
-static bool has_commits(const struct model *model)
+static bool has_commits(const struct model *model, const struct ui *ui)
 {
     double rates[COMMITS_SECONDS], commits = 0;
     timeline_rates(&model->timeline, model->unix_ms, 1000, rates, COMMITS_SECONDS);
     for (int i = 0; i < COMMITS_SECONDS; i++)
         commits += MAX(rates[i], 0);
-    return model->load.rate > 0 || commits >= COMMITS_MIN;
+    return model->load.rate > 0 || commits >= (ui_is_for_scripts(ui) ? SCRIPT_COMMITS_MIN : COMMITS_MIN);
 }
 
 static bool has_terms(const struct model *model)
@@ -115,10 +110,10 @@ static void place_panels(const struct view *view, struct ui *ui, int columns, in
         .drones = (int)(model->node_count - model->queen_count),
         .drones_first = selected && selected->role == HIVE_ROLE_DRONE,
         .lacks_drones = !hive_system_has(sys, SYSTEM_TASKS) ||
-                        (model->node_count == model->queen_count && !is_for_scripts(ui)),
-        .has_commits = has_commits(model),
-        .has_cluster = !is_for_scripts(ui),
-        .has_log = has_terms(model) && !is_for_scripts(ui),
+                        (model->node_count == model->queen_count && !ui_is_for_scripts(ui)),
+        .has_commits = has_commits(model, ui),
+        .has_cluster = !ui_is_for_scripts(ui),
+        .has_log = has_terms(model) && !ui_is_for_scripts(ui),
         .idle_drones = count_idle_drones(view),
         .has_load = model->load.rate > 0,
         .notice_rows = notice_rows,
@@ -163,8 +158,6 @@ void view_panels(const struct view *view, const void *state, struct cells *cells
     view_queens(view, cells, panels->queens);
     if (hive_system_has(model_system(view->model), SYSTEM_QUOTA))
         view_databases(view, cells, panels->drones);
-    else if (panels->has_drones_in_line)
-        view_drones_in_line(view, cells, panels->drones);
     else
         view_drones(view, cells, panels->drones);
     view_commits(view, cells, panels->commits);

@@ -1,29 +1,16 @@
-/* One notice is shown at a time: the most urgent. Marks, and the tip about a deposed leader, follow it. */
+/* One notice is shown at a time: the most urgent. The marks or a tip follow advice, but wait until the result
+ * of a key is gone. */
 #include "views/notice.h"
+
+#include "ui/raft_log.h"
 
 #define KEPT_ROWS  5  /* for the first two lines, a heading, one row and the footer */
 #define ROOMY_ROWS 12 /* a lower screen has notices only in reply to a key */
-#define IDLE_RATE  2  /* commits per second; elections and registrations make a few */
 
-static bool set(struct notice *notice, enum style style, const char *text)
+static void set(struct notice *notice, enum style style, const char *text)
 {
     notice->style = style == STYLE_NORMAL ? STYLE_HEADING : style; /* unlike the panel above it */
     snprintf(notice->text, sizeof notice->text, "%s", text);
-    return true;
-}
-
-static bool write_status(const struct view *view, struct notice *notice)
-{
-    const struct ui *ui = view->ui;
-    return ui_has_status(ui, view->model) &&
-           set(notice, view_event_styles[ui->status.level], ui->status.text);
-}
-
-static void write_advice(const struct view *view, int columns, struct notice *notice)
-{
-    const char *text = view_alert_overflow(view, columns);
-    if (text)
-        set(notice, STYLE_WARNING, text);
 }
 
 /* The style applies if this is the first sentence. */
@@ -58,84 +45,72 @@ static bool write_marks(const struct view *view, struct notice *notice)
     return true;
 }
 
-/* A queen of an earlier term with uncommitted entries, such as a leader that was cut off; or NULL. */
-static const struct node *find_deposed(const struct view *view)
-{
-    for (size_t i = 0; i < view->model->queen_count; i++) {
-        const struct node *node = view->model->nodes[i];
-        if (node->condition == CONDITION_UP && node->health.term < view->summary.leader->health.term &&
-            node->health.log_last > node->health.log_commit)
-            return node;
-    }
-    return NULL;
-}
+struct tip {
+    bool applies;
+    /* The node that has to be selected; NULL: any. */
+    const struct node *target;
+    const char *text;
+};
 
-/* What to try after the write that is shown; or NULL. */
-static const char *tip_after_write(const struct view *view, bool is_toy)
-{
-    const struct write_diagram *write = view->election.write;
-    if (write_step(write, WRITE_REFUSAL) && ui_link_action(view->ui, view->model) == ACTION_HEAL)
-        return "To lose a write: heal with X, press | on the leader, and answer with E.";
-    if (is_toy && write_step(write, WRITE_SUCCESS))
-        return "Try it: to lose a write, press | on the leader, and answer with E.";
-    if (is_toy && write_step(write, WRITE_LOST) && !view->model->slow)
-        return "Try it: press W, v and E to watch a write travel in slow motion.";
-    return NULL;
-}
-
-static void write_idleness(const struct view *view, struct notice *notice)
+/* Returns the next step of the tour: an election, a restart, a write, a lost write, slow motion and a load.
+ * The tour repairs each of its faults before it goes on. If no step applies, the text is NULL. */
+static struct tip next_tip(const struct view *view)
 {
     const struct model *model = view->model;
-    double rate = model_rate(model);
-    if (model->load.rate || rate < 0 || rate >= IDLE_RATE || view->election.write->count)
-        return;
-    if (!notice->text[0])
-        notice->style = STYLE_DIM;
-    format_append(notice->text, sizeof notice->text,
-                  "%sWithout a load, nothing is written: %sO starts a load.", notice->text[0] ? "\n" : "",
-                  hive_system_has(model_system(model), SYSTEM_EVENTS) ? "E sends one write, and " : "");
+    const struct hive_system *sys = model_system(model);
+    const struct node *leader = view->summary.leader, *troubled = model_node(model, view->diagnosis.node);
+    const bool *has_tried = view->ui->has_tried;
+    enum action_kind remedy = view->diagnosis.remedy;
+    bool is_well = view->diagnosis.severity == SEVERITY_WELL && view->summary.spare > 0;
+    bool can_write = is_well && hive_system_has(sys, SYSTEM_EVENTS);
+    const struct tip tips[] = {
+        {remedy == ACTION_RESTART && has_tried[ACTION_KILL], troubled,
+         "press R to restart the node, and watch it return"},
+        {remedy == ACTION_HEAL && has_tried[ACTION_PARTITION], NULL,
+         "press X to heal the links, and watch the logs become equal"},
+        {is_well && !has_tried[ACTION_KILL], leader, "press K to kill the leader, and watch the election"},
+        {can_write && !has_tried[ACTION_WRITE], leader, "press E to send a write, and follow it"},
+        {can_write && !raft_log_drop(model, NULL, 1), leader,
+         "press | and E to lose a write at a leader that is cut off"},
+        {can_write && !model->slow && !has_tried[ACTION_SLOW_DOWN], leader,
+         "press W, v and E to watch a write travel in slow motion"},
+        {is_well && !model->slow && !model->load.rate && !has_tried[ACTION_LOAD_LIGHT], NULL,
+         "press O to start a load"},
+        {true, NULL, NULL}};
+    const struct tip *tip = tips;
+    while (!tip->applies)
+        tip++;
+    return *tip;
 }
 
-/* Only if the keys would do that now. A kill is suggested only for a cluster to play with: it is well,
- * survives the kill, keeps no data, and runs no programs. */
+/* Adds a tip, if its keys would work now. The tips do harm, so they are only for a cluster to play with: one
+ * that keeps no data, and runs no programs. */
 static void write_tip(const struct view *view, struct notice *notice)
 {
     const struct ui *ui = view->ui;
     const struct node *leader = view->summary.leader;
-    if (view->model->has_lesson || !leader || !leader->is_supervised || ui->top->screen != ui->screens[0])
-        return;
-    const struct node *deposed = find_deposed(view);
-    bool is_toy = view->diagnosis.severity == SEVERITY_WELL && view->summary.spare > 0 &&
-                  !view->model->is_kept && view->summary.running == 0;
+    bool is_toy = leader && leader->is_supervised && !view->model->is_kept && view->summary.running == 0;
     bool can_select = ui->selection.panel != UI_PANEL_EVENTS && !ui->lists.is_filtered;
-    if (deposed && ui_link_action(ui, view->model) == ACTION_HEAL &&
-        hive_system_has(model_system(view->model), SYSTEM_LOG_VIEW)) {
-        add_sentence(notice, STYLE_FOCUS, "Try it: r shows what ");
-        format_append(notice->text, sizeof notice->text, "%s could not commit, and X heals the links.",
-                      deposed->name);
+    struct tip tip = next_tip(view);
+    if (!tip.text || !is_toy || !can_select || view->model->has_lesson || ui->top->screen != ui->screens[0])
         return;
-    }
-    if (notice->text[0] || !can_select)
-        return;
-    const char *tip = tip_after_write(view, is_toy);
-    if (ui->has_tip && is_toy)
-        tip = view->selected == leader
-                  ? "Try it: press K to kill the leader, and watch the election."
-                  : "Try it: select the leader with the arrow keys, and press K to kill it.";
-    if (tip)
-        set(notice, STYLE_FOCUS, tip);
-    if (is_toy)
-        write_idleness(view, notice);
+    add_sentence(notice, STYLE_FOCUS, "Try it: ");
+    if (tip.target && tip.target != view->selected)
+        format_append(notice->text, sizeof notice->text, "select %s with the arrow keys, then ",
+                      tip.target->name);
+    format_append(notice->text, sizeof notice->text, "%s.", tip.text);
 }
 
 void notice_make(const struct view *view, int columns, int rows, struct notice *notice)
 {
     *notice = (struct notice){0};
-    bool has_status = write_status(view, notice);
-    if (rows >= ROOMY_ROWS && columns >= UI_PANELS_COLUMNS_MIN) {
-        if (!has_status)
-            write_advice(view, columns, notice);
-        if (can_act(view) && (has_status || !write_marks(view, notice)))
+    if (ui_has_status(view->ui, view->model)) {
+        set(notice, view_event_styles[view->ui->status.level], view->ui->status.text);
+    } else if (rows >= ROOMY_ROWS && columns >= UI_PANELS_COLUMNS_MIN) {
+        const char *advice = view_alert_overflow(view, columns);
+        if (advice)
+            set(notice, STYLE_WARNING, advice);
+        if (can_act(view) && !write_marks(view, notice))
             write_tip(view, notice);
     }
     if (!notice->text[0] || rows < 2)

@@ -22,9 +22,9 @@
 #define LANE_COLUMNS       4
 #define LANES_MIN          5 /* fewer get the same width */
 #define COLUMN_GAP         2
-#define NOTICE_ROWS        2 /* usually, at most */
+#define NOTICE_ROWS        1 /* usually, at most */
 #define COMMITS_ROWS       4
-#define AMPLE_COLUMNS      160 /* from this width on, the logs need no room of idle drones */
+#define COMMITS_ROWS_MIN   3 /* beside the logs */
 
 /* A panel of a column, in order of importance. */
 struct share {
@@ -207,14 +207,18 @@ static void make_below(struct area below, const struct panels_content *content, 
     panels->events = below;
 }
 
+/* Returns the rows that the drones want, with their heading. The idle ones share a line. */
+static int drone_rows(const struct panels_content *content)
+{
+    return !content->lacks_drones + content->drones - MAX(content->idle_drones - 1, 0);
+}
+
 static void make_body(struct area body, const struct panels_content *content, bool is_wide, bool is_full,
                       struct panels *panels)
 {
     int gap = gap_rows(body, content), part = is_full ? body.rows / 4 : 0;
-    int queens = 1 + content->queens, drones = !content->lacks_drones + content->drones;
+    int queens = 1 + content->queens, drones = drone_rows(content);
     bool has_commits = is_wide && is_full && content->has_commits;
-    if (panels->has_drones_in_line)
-        drones -= content->idle_drones - 1;
     if (has_commits)
         drones = MAX(drones, COMMITS_ROWS);
     struct area below = {0};
@@ -235,18 +239,16 @@ static void make_body(struct area body, const struct panels_content *content, bo
     make_below(below, content, is_wide, gap, panels);
 }
 
-/* The same with the ends of the logs: below the drones or, on a wide screen, beside them and the commits.
+/* The same with the ends of the logs: below the drones or, on a wide screen, left of them and the commits.
  * False: the election, its picture or the events would lack room. Notices do not count, since they come and
  * go. */
 static bool make_with_log(struct area body, const struct panels_content *content, bool is_wide,
                           struct panels *panels)
 {
-    int gap = gap_rows(body, content), queens = 1 + content->queens;
-    int drones = !content->lacks_drones + content->drones;
-    int commits = is_wide && content->has_commits ? COMMITS_ROWS : 0;
-    if (panels->has_drones_in_line)
-        drones -= content->idle_drones - 1;
-    int middle = is_wide ? MAX(queens, drones + commits) : queens + (drones ? drones + gap : 0);
+    int gap = gap_rows(body, content), queens = 1 + content->queens, log = 1 + queens;
+    int drones = drone_rows(content);
+    int commits = is_wide && content->has_commits ? COMMITS_ROWS_MIN : 0;
+    int middle = is_wide ? MAX(log, drones + commits) : log + (drones ? drones + gap : 0);
     struct area below = view_below(body, queens + middle + 3 * gap);
     int needed = ROOMY_ROWS + EVENTS_ROWS;
     if (is_wide)
@@ -254,53 +256,17 @@ static bool make_with_log(struct area body, const struct panels_content *content
     if (below.rows + content->notice_rows < needed)
         return false;
     panels->queens = (struct area){body.column, body.row + gap, body.columns, queens};
-    struct area left = {body.column, body.row + queens + 2 * gap, body.columns, middle};
-    int most = left_columns(left.columns, content);
-    if (!is_wide || drones + commits == 0)
-        panels->log = view_below(left, drones ? drones + gap : 0);
-    else
-        panels->log = take_right(&left, panels->has_drones_in_line || !drones ? left.columns - most : most);
-    panels->drones = (struct area){left.column, left.row, left.columns, drones};
+    struct area side = {body.column, body.row + queens + 2 * gap, body.columns, middle};
+    int most = left_columns(side.columns, content);
+    bool has_drone_table = content->idle_drones < content->drones;
+    panels->log = is_wide ? side : view_below(side, drones ? drones + gap : 0);
+    if (is_wide && drones + commits > 0)
+        side = take_right(&panels->log, has_drone_table ? side.columns - most : most);
+    panels->drones = (struct area){side.column, side.row, side.columns, drones};
     if (commits)
-        panels->commits = view_below(left, drones);
+        panels->commits = view_below(side, drones);
     make_below(below, content, is_wide, gap, panels);
     return true;
-}
-
-/* If all drones are idle, the logs matter more than their table, and then more than the commits. */
-static bool try_log(struct area body, const struct panels_content *content, bool is_wide,
-                    struct panels *panels)
-{
-    bool can_fold = content->idle_drones == content->drones && content->drones > 1;
-    bool is_cramped = can_fold && is_wide && body.columns < AMPLE_COLUMNS;
-    if (!is_cramped && make_with_log(body, content, is_wide, panels))
-        return true;
-    struct panels_content plain = *content;
-    plain.has_commits &= content->has_tasks;
-    panels->has_drones_in_line = can_fold;
-    if (make_with_log(body, content, is_wide, panels) || make_with_log(body, &plain, is_wide, panels))
-        return true;
-    panels->has_drones_in_line = false;
-    return false;
-}
-
-/* Idle drones share a line if their rows would be missed by the election or the picture of the cluster. */
-static void make_main(struct area body, const struct panels_content *content, bool is_wide, bool is_full,
-                      struct panels *panels)
-{
-    struct panels folded = *panels;
-    make_body(body, content, is_wide, is_full, panels);
-    if (content->idle_drones < 2 || !content->has_cluster)
-        return;
-    folded.has_drones_in_line = true;
-    make_body(body, content, is_wide, is_full, &folded);
-    /* A usual election counts, too: otherwise the panels would move with the length of each one. */
-    bool lacks_election =
-        content->election_rows && (panels->election.rows < content->election_rows ||
-                                   body.rows - panels->queens.rows - panels->drones.rows < ROOMY_ROWS);
-    bool lacks_picture = panels->cluster.rows < MIN(folded.cluster.rows, STAGE_ROWS);
-    if ((lacks_election || lacks_picture) && folded.drones.rows < panels->drones.rows)
-        *panels = folded;
 }
 
 void panels_make(int columns, int rows, const struct panels_content *content, struct panels *panels)
@@ -324,10 +290,11 @@ void panels_make(int columns, int rows, const struct panels_content *content, st
     panels->notice = (struct area){0, body.row + body.rows, columns, content->notice_rows};
     panels->body = body;
     bool is_full = rows >= FULL_ROWS - !content->has_footer, is_wide = columns >= UI_WIDE_COLUMNS;
+    panels->has_drones_in_line = content->idle_drones > 1 && !(content->has_details && !is_wide);
     if (content->has_all_events)
         panels->events = body;
     else if (content->has_details && !is_wide)
         make_details(body, content, panels);
-    else if (!content->has_log || !try_log(body, content, is_wide, panels))
-        make_main(body, content, is_wide, is_full, panels);
+    else if (!content->has_log || !make_with_log(body, content, is_wide, panels))
+        make_body(body, content, is_wide, is_full, panels);
 }

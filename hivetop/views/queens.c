@@ -1,5 +1,6 @@
 /* The queens: role, log and timeline of each in one row. */
 #include <ctype.h>
+#include <sys/param.h>
 
 #include "model/format.h"
 #include "views/usage.h"
@@ -88,9 +89,11 @@ void view_queens(const struct view *view, struct cells *cells, struct area area)
     int digits = snprintf(NULL, 0, "~%llu", (unsigned long long)view->summary.commit);
     for (int i = LAST; i <= APPLIED; i++)
         own[i].min = own[i].max = digits > own[i].min ? digits : own[i].min;
-    own[NOTE].max = area.columns / 8 > own[NOTE].min ? area.columns / 8 : own[NOTE].min;
-    if (area.columns >= UI_WIDE_COLUMNS && own[NOTE].max < WIDE_NOTE_COLUMNS)
-        own[NOTE].max = WIDE_NOTE_COLUMNS;
+    bool is_for_scripts = ui_is_for_scripts(view->ui);
+    int least = area.columns >= UI_WIDE_COLUMNS ? WIDE_NOTE_COLUMNS : own[NOTE].min;
+    own[NOTE].max = MAX(area.columns / (is_for_scripts ? 8 : 5), least);
+    if (view->diagnosis.severity == SEVERITY_WELL && !is_for_scripts)
+        own[NOTE].min = own[NOTE].max = 0;
     own[TIMELINE].min = area.columns / 3;
     own[TIMELINE].max = area.columns;
     for (size_t i = 0; i < sizeof needs / sizeof *needs; i++)

@@ -1,9 +1,12 @@
-/* The Raft logs below each other, as in figures 6 and 7 of the Raft paper: a column for each index, and a
- * colour for each term. */
+/* The Raft logs below each other, as in figures 6 and 7 of the Raft paper: a column for each index, and,
+ * where the logs differ, a colour for each term. */
 #ifndef VIEWS_RAFT_LOG_H
 #define VIEWS_RAFT_LOG_H
 
 #include "views/view.h"
+
+/* The screen calls the key of the user's writes x, and says this once. */
+#define WHOLE_KEY_TEXT "x is " LOAD_FOLLOWED_KEY
 
 /* The queens, and the place that is shown beside the ends of their logs. */
 struct log_strip {
@@ -13,6 +16,8 @@ struct log_strip {
     uint64_t focus;
     /* Its entries get a last row; or NULL. */
     const struct hive_event *drop;
+    /* Each queen has its role and its commit index, because the table of queens is not on the screen. */
+    bool has_states;
 };
 
 enum style view_term_style(uint64_t term);

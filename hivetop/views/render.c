@@ -26,6 +26,7 @@ static void draw(const struct view *view, const struct layer *layer, const struc
                  struct cells *cells)
 {
     const struct panels *panels = &view->panels;
+    cells->keeps_words = ui_shows(view->ui, SHOWS_OVERVIEW) && !ui_is_for_scripts(view->ui);
     if (panels->is_line)
         view_line(view, cells, panels->header);
     else if (panels->header.rows)
@@ -37,6 +38,7 @@ static void draw(const struct view *view, const struct layer *layer, const struc
     notice_draw(notice, cells, panels->notice);
     if (view->model->highlight[0] && !view->ui->moment.shown_ms)
         cells_highlight(cells, view->model->highlight, STYLE_FOUND);
+    cells->keeps_words = false; /* a text field must show the word that is being typed */
     while ((layer = layer->above))
         layer->screen->draw(view, layer->state, cells);
 }

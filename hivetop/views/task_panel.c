@@ -147,8 +147,10 @@ void view_newest_tasks(const struct view *view, struct cells *cells, struct area
     char title[96] = "TASKS";
     if (view->summary.leader) {
         const struct hive_task_counts *counts = &view->summary.leader->health.tasks;
-        snprintf(title, sizeof title, "TASKS %lld done, %lld failed", (long long)counts->succeeded,
-                 (long long)counts->failed);
+        if (counts->succeeded || counts->failed || counts->lost)
+            format_append(title, sizeof title, " %lld done", (long long)counts->succeeded);
+        if (counts->failed)
+            format_append(title, sizeof title, ", %lld failed", (long long)counts->failed);
         if (counts->lost)
             format_append(title, sizeof title, ", %lld lost", (long long)counts->lost);
     }

@@ -60,20 +60,22 @@ static bool is_remarkable(const struct view *view, const struct node *node, enum
         return node->condition == CONDITION_UP && node->usual_trip_us >= SLOW_US;
     case SORT_HEARTBEAT:
         return view->summary.doubted > 0;
+    case SORT_APPLIED:
+        return node->health.log_applied != node->health.log_commit &&
+               model_is_known(view->model, node->health.log_applied);
     default:
         return true;
     }
 }
 
-/* The columns for operators are left to the details, if there are any, until they are remarkable. */
+/* A column is left to the details until its figure is remarkable for some node. So a panel without rows
+ * has no titles of figures. */
 static bool is_wanted(const struct view *view, const struct rows *rows, enum sort_column sort)
 {
     for (int i = 0; i < rows->count; i++)
         if (is_remarkable(view, rows->nodes[i], sort))
             return true;
-    bool is_for_operators =
-        sort == SORT_DATA || sort == SORT_SYNC || sort == SORT_RTT || sort == SORT_HEARTBEAT;
-    return !is_for_operators || sort == view->ui->lists.sort || view->ui->is_print_out;
+    return sort == view->ui->lists.sort || ui_is_for_scripts(view->ui);
 }
 
 void view_choose_columns(const struct view *view, enum ui_panel panel, struct column *columns)
@@ -81,7 +83,8 @@ void view_choose_columns(const struct view *view, enum ui_panel panel, struct co
     const struct rows *rows = &view->rows[panel];
     for (struct column *column = columns; column->title; column++) {
         bool is_usage = column->sort >= SORT_CPU && column->sort <= SORT_SYNC;
-        if ((is_usage && !is_reported(rows, column->sort)) || !is_wanted(view, rows, column->sort))
+        bool is_unwanted = column->rank && !is_wanted(view, rows, column->sort);
+        if ((is_usage && !is_reported(rows, column->sort)) || is_unwanted)
             column->min = column->max = 0;
         else if (column->sort == view->ui->lists.sort && column->rank)
             column->rank = 1;

@@ -119,6 +119,9 @@ void view_fill_note(const struct view *view, const struct node *node, int width,
 {
     (void)width;
     bool is_well = !diagnosis_of_node(view->model, &view->summary, node, field->text, sizeof field->text);
+    /* The second line names the node at the other end of a faulty link, and that node has the note. */
+    if (!is_well && !diagnosis_is_unwell(view->model, &view->summary, node) && !ui_is_for_scripts(view->ui))
+        field->text[0] = '\0';
     field->style = is_well ? STYLE_DIM : node->condition == CONDITION_UP ? STYLE_WARNING : view_style(node);
 }
 

@@ -75,11 +75,11 @@ void view_alert(const struct view *view, struct cells *cells, struct area area);
 const char *view_alert_overflow(const struct view *view, int columns);
 void view_queens(const struct view *view, struct cells *cells, struct area area);
 void view_commits(const struct view *view, struct cells *cells, struct area area);
+/* With `has_drones_in_line`, the idle drones have no rows, and share the last line. */
 void view_drones(const struct view *view, struct cells *cells, struct area area);
-/* The drone can share one line with others like it. */
+/* The drone is well and has never had a task, so it can share one line with others like it. A drone that is
+ * idle between two tasks keeps its row: otherwise, the panels would move all the time. */
 bool view_is_idle_drone(const struct view *view, const struct node *node);
-/* The rows have only the other drones, and the last line has the idle ones. */
-void view_drones_in_line(const struct view *view, struct cells *cells, struct area area);
 void view_events(const struct view *view, struct cells *cells, struct area area);
 /* From the line `first` on; `is_paged`: the page keys scroll them. */
 void view_details(const struct view *view, struct cells *cells, struct area area, int first, bool is_paged);

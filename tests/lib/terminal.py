@@ -127,13 +127,14 @@ class Terminal:
         self.await_text(rf"queens {count}/{count} +leader \S+, term \d+")
 
     def selected(self):
-        """The name in the selected row, after the symbols for its state and marks."""
-        match = re.search(r"^>.[ +](\S+)", self.text(), re.MULTILINE)
+        """The name in the selected row, after the symbols for its state and marks. Drones can be right of the logs."""
+        match = re.search(r"(?:^|  )>.[ +](\S+)", self.text(), re.MULTILINE)
         return match[1] if match else None
 
     def row(self, name):
         """The row of a node. Idle drones can share one."""
-        return next((line for line in self.lines() if re.match(rf"[ >].[ +](\S+ idle    )*{name} ", line)), "")
+        pattern = rf"([ >].[ +]|.*  [ >].[ +](?=d\d)|.* \d+ idle:( \S+)* ){name}( |$)"
+        return next((line for line in self.lines() if re.match(pattern, line)), "")
 
     def leader(self):
         return _leader_in(self.text())

@@ -182,12 +182,11 @@ def value(state):
 def test_a_write_is_followed_to_its_commit_also_in_a_recording(state, open_terminal, tmp_path):
     recording = str(tmp_path / "recording")
     terminal, leader, follower = watch_leader(state, open_terminal, "--record", recording)
-    terminal.await_text("Without a load, nothing is written")
     terminal.select(follower)
     terminal.press("E")
     rows = [f"{follower} does not lead, and redirects it", f"{leader} appends it to its log as entry", "[3-5] of 5: committed",
             f"{leader} answers the client: success", "5 of 5", f"{leader}'s next message says: \\d+ is committed"]
-    for row in ["WRITE x=1: committed in .* ago", *rows, "to lose a write"]:
+    for row in ["WRITE x=1: committed in .* ago", *rows, "x is launcher-load/x"]:
         terminal.await_text(row)
     index = int(re.search(r"as entry (\d+)", terminal.text())[1])
     await_(lambda: len(events(state, "committed")) == 5, "all queens know of the commit")

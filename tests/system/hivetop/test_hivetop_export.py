@@ -43,12 +43,15 @@ def shown_by_hivetop(recording, text):
     """What hivetop prints for the moment that this frame names."""
     position, end = re.search(r"REPLAY 0:(\S+)/0:(\S+)", text).groups()
     at = [] if position == end else ["--at", f"{position}s"]
-    return run_hivetop("--replay", str(recording), "--once", *at).stdout.decode().splitlines()
+    return run_hivetop("--replay", str(recording), "--once", *at).stdout.decode()
 
 
-def without_election(text):
-    """The lines that --once prints, too."""
-    return re.sub(r"(?s)─ ELECTION .*?(?=─ WHAT HAPPENED)", "", text).splitlines()
+def common_part(text):
+    """What an export has in common with --once. That has no election, but also the figures that say nothing."""
+    header, health, *_ = text.splitlines()
+    nodes = re.findall(r"^ . [qd]\d .{0,28}", text, re.MULTILINE)  # up to the commit index
+    events = re.findall(r"^ +\d+s . .{0,50}", text.split("WHAT HAPPENED")[1], re.MULTILINE)
+    return [re.sub(r" \+0/s", "", header).split(), *(line.rstrip() for line in (health, *nodes, *events))]
 
 
 def text_of(elements):
@@ -82,7 +85,7 @@ def test_a_picture_shows_every_frame_as_hivetop_does(tmp_path):
     frames = []
     for share in sorted(starts):
         frames.append(text_of(text for group in groups if visible(group, share + 1e-6) for text in group.findall("{*}text")))
-        assert without_election(frames[-1]) == shown_by_hivetop(recording, frames[-1])
+        assert common_part(frames[-1]) == common_part(shown_by_hivetop(recording, frames[-1]))
     assert len(frames) > 10 and "q1 became leader" in frames[-1] and HOSTILE[:20] in frames[-1]
     assert "q1 wins and leads term 1" in frames[-1]
     still = text_of(text for group in groups if group.get("display") != "none" for text in group.findall("{*}text"))
@@ -117,8 +120,8 @@ def test_asciinema_plays_it(tmp_path, open_terminal):
     terminal.type(f"asciinema play -s 20 {path}")
     terminal.press("Enter")
     terminal.await_text(r"REPLAY (\S+)/\1")
-    wanted = run_hivetop("--replay", str(recording), "--once").stdout.decode().splitlines()
-    await_(lambda: [line.rstrip() for line in without_election(terminal.text())][: len(wanted)] == wanted, "it ends alike")
+    wanted = common_part(run_hivetop("--replay", str(recording), "--once").stdout.decode())
+    await_(lambda: common_part(terminal.text()) == wanted, "it ends alike")
 
 
 @needs_browser

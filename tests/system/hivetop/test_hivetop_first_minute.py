@@ -2,11 +2,13 @@
 
 import re
 
+import pytest
 from cluster import await_, hive
+from launched import LAUNCHER
 from programs import IMPATIENT
 
 
-def test_the_leader_is_selected_and_a_tip_stays_until_the_first_action(start_local, open_terminal):
+def test_the_leader_is_selected_and_the_result_of_a_key_replaces_the_tip(start_local, open_terminal):
     cluster = start_local(queens=3, drones=0)
     terminal = open_terminal(cluster.environment)
     cluster.launcher("transfer", "q2")
@@ -23,7 +25,44 @@ def test_the_leader_is_selected_and_a_tip_stays_until_the_first_action(start_loc
     terminal.await_queens(3)
     terminal.press("g")
     await_(lambda: f"\n {leader} restarted" not in terminal.text(), "the notice is gone")
-    assert "Try it" not in terminal.text()
+
+
+def follow_tip(terminal):
+    """Waits for the one tip, and does what it says. If its key opens a question, the answer is yes."""
+    found = terminal.await_text(r"Try it: (?:select (\S+) with the arrow keys, then )?press (.+?) to\s")
+    assert found.string.count("Try it") == 1, found.string
+    if found[1]:
+        terminal.select(found[1])
+    key, *answers = found[2].split(" and ")
+    terminal.type(key)
+    await_(lambda: f"press {found[2]} to" not in terminal.text(), "the key has had its effect")
+    if "Yes (y)" in terminal.text():
+        terminal.type(answers[0] if answers else "y")
+
+
+@pytest.mark.parametrize("columns, rows", [(80, 24), (120, 35)])
+def test_the_tips_alone_lead_to_an_election_a_restart_a_write_and_a_lost_write(state, open_terminal, columns, rows):
+    terminal = open_terminal(state.environment, columns=columns, rows=rows)
+    terminal.type(f"{LAUNCHER} --queens 5 --drones 3 --top --election-timeout {state.election}\n")
+    for sight in (
+        r"(?s)DOWN.*ELECTION of term \d+: q\d won",
+        r"(?s)^ WELL.*q\d restarted",
+        "WRITE x=1: committed",
+        "WRITE x=2: waits",
+        "WRITE x=2: replaced",
+    ):
+        follow_tip(terminal)
+        terminal.await_text(sight)
+
+    screen = terminal.await_text(r"x is (\S+?);? ")
+    assert screen.string.count(screen[1]) == 1
+    assert hive("get", screen[1], environment=state.environment).stdout.strip() == b"1"
+    if columns >= 120:
+        terminal.await_text(r"(^ q\d .* t\d+ x=1 .*\n){5}")
+    terminal.press("q")
+    terminal.await_text("y +stop it")
+    terminal.press("y")
+    terminal.await_prompt()
 
 
 def test_actions_apply_to_the_marked_nodes(start_local, open_terminal):

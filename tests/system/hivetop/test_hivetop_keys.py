@@ -325,6 +325,7 @@ def test_the_mouse_selects_sorts_and_scrolls(start_local, open_terminal):
     terminal = open_terminal(cluster.environment)
     terminal.start()
     terminal.await_queens(3)
+    terminal.await_text("2 idle: d1 d2")
     await_(terminal.takes_mouse, "it takes the mouse")
 
     def line_of(name):
@@ -332,6 +333,9 @@ def test_the_mouse_selects_sorts_and_scrolls(start_local, open_terminal):
 
     terminal.point(3, line_of("q3"))
     await_(lambda: terminal.selected() == "q3", "q3 is selected")
+    row, line = next((row, line) for row, line in enumerate(terminal.lines()) if "idle: d1" in line)
+    terminal.point(line.index("d1"), row)
+    await_(lambda: terminal.selected() == "d1", "a click into the line of idle drones selects one")
     terminal.point(3, line_of("d1"), button=65)
     await_(lambda: terminal.selected() == "d2", "the wheel goes down")
     terminal.point(3, 2)  # the title of the sorted column: reverses the order

@@ -74,7 +74,7 @@ def test_the_keys_of_the_tutorial_do_what_it_says(state, open_terminal):
     terminal.await_text("is elected for term")
     terminal.await_text('answers "unknown"')
     terminal.await_text(f"{name} pre-vote .*pppp")  # for so long that a step into the past cannot skip it
-    press("r", rf"^>{name} .* t\d+\?")
+    press("r", rf"^>{name} .* t\d+ x={value}\?")
     press("r", "QUEENS 4/5")
     press("X", f"{name} replaces x={value}", "Nobody was lied to", "^ WELL")
 

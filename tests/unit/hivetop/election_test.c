@@ -191,7 +191,7 @@ TEST(a_partition_has_two_sides_and_a_single_cut_link_has_none)
     }
 }
 
-TEST(idle_drones_share_a_line_once_they_would_displace_the_picture)
+TEST(drones_share_a_line_until_they_have_had_a_task)
 {
     struct model *model = calm_model(scene, 5, 100);
     for (int drone = 1; drone <= 100; drone++)

@@ -96,7 +96,6 @@ static struct model *idle_model(struct scene *scene, int queens)
 TEST(the_tip_appears_only_where_it_can_be_followed)
 {
     static const char *const elsewhere[] = {"e", "v", "\r", "K", "/", "\t\t"};
-    scene->ui.has_tip = true;
     idle_model(scene, 3);
     for (size_t i = 0; i < LENGTH(elsewhere); i++) {
         assert_true(has_tip(scene));
@@ -114,22 +113,40 @@ TEST(the_tip_appears_only_where_it_can_be_followed)
     assert_false(has_tip(scene));
 }
 
-TEST(a_tip_leads_to_the_entries_of_a_deposed_leader)
+TEST(a_tip_names_the_node_that_has_to_be_selected_first)
 {
-    struct fixture_queen deposed = {.term = 2, .last = 19, .commit = 17, .applied = 17};
+    idle_model(scene, 5);
+    scene->ui.has_tried[ACTION_KILL] = true;
+    assert_shows(scene, " Try it: press E to send a write");
+    press(scene, "j");
+    assert_shows(scene, " Try it: select q1 with the arrow keys, then press E");
+    fixture_fail(&scene->model, "q4", -ECONNREFUSED);
+    assert_shows(scene, " Try it: select q4 with the arrow keys, then press R");
+    press(scene, "jj");
+    assert_shows(scene, " Try it: press R");
+}
+
+TEST(a_tip_waits_until_the_result_of_the_last_key_is_gone)
+{
+    idle_model(scene, 5);
+    ui_set_status(&scene->ui, &scene->model, EVENT_INFO, "killing q1");
     assert_false(has_tip(scene));
-    fixture_answer_queen(idle_model(scene, 3), 3, 3, 0, &deposed);
-    assert_false(has_tip(scene)); /* without a cut, it follows the new leader in a moment */
-    fixture_answer_queen(idle_model(scene, 5), 3, 5, 0, &deposed);
-    struct hive_health *health = &fixture_node(&scene->model, "q3")->health;
-    health->faults = hive_calloc(1, sizeof *health->faults);
-    health->faults[health->fault_count++].cut = true;
-    fixture_address('q', 1, health->faults[0].to);
-    assert_shows(scene, "Try it: r shows what q3 could not commit, and X heals the links.");
-    fixture_fail(&scene->model, "q4", -ECONNREFUSED); /* the second line has no room for both causes */
-    assert_shows(scene, "q1 - q3 is cut. Try it: r shows");
-    ui_set_status(&scene->ui, &scene->model, EVENT_GOOD, "q3 cut off");
-    assert_shows(scene, "q3 cut off. Try it: r shows");
+    scene->model.now_ms += UI_STATUS_SHOW_MS;
+    assert_true(has_tip(scene));
+}
+
+TEST(the_tips_end_when_all_was_tried)
+{
+    struct hive_event drop = {.kind = HIVE_EVENT_DROPPED, .node = "q2", .term = 2, .from = 5, .to = 5};
+    idle_model(scene, 5);
+    scene->ui.has_tried[ACTION_KILL] = scene->ui.has_tried[ACTION_WRITE] = true;
+    assert_shows(scene, "Try it: press | and E");
+    model_take_story(&scene->model, fixture_node(&scene->model, "q2"), &drop, 1);
+    assert_shows(scene, "Try it: press W, v and E");
+    scene->ui.has_tried[ACTION_SLOW_DOWN] = true;
+    assert_shows(scene, "Try it: press O");
+    scene->ui.has_tried[ACTION_LOAD_LIGHT] = true;
+    assert_false(has_tip(scene));
 }
 
 TEST(the_second_line_offers_no_key_that_an_overlay_would_take)

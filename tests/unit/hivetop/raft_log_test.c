@@ -1,4 +1,5 @@
 /* The picture of all Raft logs. */
+#include "client/replication_events.h"
 #include "hivetop/ui/raft_log.h"
 #include "unit/hivetop/fixture.h"
 
@@ -162,10 +163,75 @@ TEST(the_main_screen_has_the_ends_of_the_logs_if_there_is_room)
     assert_null(strstr(screen_text(scene, 80, 24, false), "RAFT LOG"));
 }
 
+/* Queen NUMBER reports that it has appended the user's write x=VALUE. */
+static void append_write(struct scene *scene, int number, uint64_t value, uint64_t index, uint64_t term)
+{
+    struct hive_event event = {.time_us = FIXTURE_UNIX_MS * 1000 + 2 * (int64_t)value + 1,
+                               .number = value,
+                               .kind = HIVE_EVENT_APPENDED,
+                               .term = term,
+                               .from = value,
+                               .to = index};
+    snprintf(event.node, sizeof event.node, "q%d", number);
+    model_take_story(&scene->model, scene->model.nodes[number - 1], &event, 1);
+}
+
+/* Counts the entries that have the colour of a term, on the main screen. */
+static int count_coloured_entries(struct scene *scene)
+{
+    struct cells cells;
+    int count = 0;
+    render(&scene->model, &scene->ui, 120, 35, false, &cells);
+    for (int i = 0; i < cells.columns * cells.rows; i++)
+        count += cells.grid[i].style >= STYLE_TERM_1 && cells.grid[i].rune == L't';
+    cells_finish(&cells);
+    return count;
+}
+
+TEST(only_entries_that_some_queen_lacks_have_a_colour)
+{
+    report(scene, 1, 5, "3:4 1:1", 5, 5);
+    assert_shows_at(scene, 120, 35, " q5  t1   t1   t1   t3   t3\n");
+    assert_int_equal(count_coloured_entries(scene), 0);
+    report(scene, 5, 5, "3:4 1:1", 4, 4); /* it lacks the last entry */
+    assert_int_equal(count_coloured_entries(scene), 4);
+    report(scene, 5, 5, "1:1", 3, 4); /* it also has another one at index 4 */
+    assert_int_equal(count_coloured_entries(scene), 9);
+}
+
+TEST(the_writes_of_the_user_are_named_in_the_logs_that_have_them)
+{
+    report(scene, 1, 4, "3:4 1:1", 4, 4);
+    report(scene, 5, 5, "1:1", 3, 4);
+    assert_null(strstr(screen_text(scene, 120, 35, false), LOAD_FOLLOWED_KEY));
+    append_write(scene, 5, 9, 3, 1);
+    append_write(scene, 5, 10, 4, 1);
+    assert_shows_at(scene, 120, 35, " q4  t1   t1   t1 x=9   t3\n");
+    assert_shows_at(scene, 120, 35, " q5  t1   t1   t1 x=9   t1 x=10?");
+    assert_shows_at(scene, 120, 35, "x is " LOAD_FOLLOWED_KEY);
+}
+
+TEST(a_write_keeps_its_name_while_it_is_on_the_screen)
+{
+    for (uint64_t value = 1; value <= 40; value++) {
+        struct hive_event request = {.time_us = FIXTURE_UNIX_MS * 1000 + 2 * (int64_t)value,
+                                     .kind = HIVE_EVENT_WRITE_SENT,
+                                     .node = "q1",
+                                     .from = value};
+        model_take_story(&scene->model, scene->model.nodes[0], &request, 1);
+        append_write(scene, 1, value, value, 3);
+    }
+    report(scene, 1, 5, "3:1", 40, 40);
+    open_log(scene);
+    assert_shows_at(scene, 200, 55, " q5 follower   t3 x=24   t3 x=25 ");
+    raft_log_finish(&raft_log);
+}
+
 TEST(the_logs_are_drawn_at_every_size_and_never_displace_the_picture)
 {
     open_log(scene);
     drop(scene, 5, 85, "122", true);
+    append_write(scene, 1, 12, 899, 3);
     for (int screen = 0; screen < 2; screen++, press(scene, "r")) {
         for (int size = 0; size < 21 * 30; size++) {
             int columns = 1 + size % 21 * 10, rows = 1 + size / 21 * 2;

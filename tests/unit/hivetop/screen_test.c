@@ -150,12 +150,13 @@ TEST(notes_show_anything_unusual)
     snprintf(nodes[1]->health.reason, sizeof nodes[1]->health.reason, "disk stalled");
     snprintf(nodes[2]->health.standing, sizeof nodes[2]->health.standing, "removed");
     nodes[4]->health.ready = false;
-    static const char *const notes[] = {"no link to q2,q4 delay q3 50ms lose q3 10%", "disk stalled",
-                                        "removed", "joining", "not ready"};
+    static const char *const notes[] = {"disk stalled", "removed", "joining", "not ready"};
     for (size_t i = 0; i < LENGTH(notes); i++)
         assert_shows_at(scene, 360, 24, notes[i]);
     set_faults(nodes[1], faults + 2, 1);
     assert_shows_at(scene, 240, 24, " no link to q4 disk stalled"); /* the cause first */
+    scene->ui.is_print_out = true;
+    assert_shows_at(scene, 360, 24, "no link to q2,q4 delay q3 50ms lose q3 10%");
 }
 
 TEST(the_usual_notes_are_never_cut)
@@ -188,7 +189,7 @@ TEST(focus_order_and_marks_show_without_colour)
     scene->ui.selection.panel = UI_PANEL_EVENTS;
     assert_shows(scene, "\n= WHAT HAPPENED =");
     scene->ui.lists.sort = SORT_COMMIT;
-    assert_shows(scene, " COMMIT^APPLIED");
+    assert_shows(scene, " COMMIT^BEHIND");
     scene->ui.lists.sort = SORT_DONE;
     assert_shows(scene, "ENDEDvFAILED");
     snprintf(scene->ui.selection.marked[0], HIVE_ADDRESS_BYTES, "%s", scene->model.nodes[1]->address);

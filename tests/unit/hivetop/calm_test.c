@@ -1,0 +1,104 @@
+/* The main screen shows a figure only if it says something, and never a part of a name. */
+#include <ctype.h>
+
+#include "unit/hivetop/fixture.h"
+
+/* Makes the node report that its link to queen `to` is cut. */
+static void cut_link(struct node *from, int to)
+{
+    struct hive_health *health = &from->health;
+    health->faults = hive_realloc(health->faults, health->fault_count + 1, sizeof *health->faults);
+    health->faults[health->fault_count] = (struct hive_fault){.cut = true};
+    fixture_address('q', to, health->faults[health->fault_count++].to);
+}
+
+/* Cuts all links between queen `number` and the other queens. */
+static void cut_off(struct model *model, int number)
+{
+    for (int other = 1; other <= (int)model->queen_count; other++) {
+        if (other == number)
+            continue;
+        cut_link(model->nodes[number - 1], other);
+        cut_link(model->nodes[other - 1], number);
+    }
+}
+
+/* Counts how often the text is on the screen of 120x35. */
+static int count_shown(struct scene *scene, const char *text)
+{
+    int count = 0;
+    for (const char *at = screen_text(scene, 120, 35, false); (at = strstr(at, text)); at++)
+        count++;
+    return count;
+}
+
+/* Replaces the model by a cluster that has never had a task. */
+static struct model *unused_model(struct scene *scene)
+{
+    struct model *model = calm_model(scene, 5, 3);
+    for (int drone = 1; drone <= 3; drone++)
+        fixture_answer_drone(model, drone, 0, 0, 0);
+    model->nodes[0]->health.tasks = (struct hive_task_counts){0};
+    return model;
+}
+
+TEST(a_cluster_at_rest_has_no_figures_that_say_nothing_except_for_scripts)
+{
+    static const char *const figures[] = {"APPLIED", "NOTE", "tasks 0 running", "SLOTS", "ENDED"};
+    unused_model(scene);
+    assert_shows_at(scene, 120, 35, "3 idle: d1 d2 d3");
+    for (size_t i = 0; i < LENGTH(figures); i++)
+        assert_int_equal(count_shown(scene, figures[i]), 0);
+    scene->ui.is_print_out = true;
+    for (size_t i = 0; i < LENGTH(figures); i++)
+        assert_int_equal(count_shown(scene, figures[i]), 1);
+}
+
+TEST(a_figure_appears_once_it_says_something)
+{
+    struct model *model = unused_model(scene);
+    model->nodes[2]->health.log_applied--;
+    assert_shows_at(scene, 120, 35, "APPLIED");
+    model->nodes[0]->health.tasks.running = 2;
+    assert_shows_at(scene, 120, 35, "tasks 2 running  ");
+    fixture_answer_drone(model, 2, 0, 7, 0);
+    assert_shows_at(scene, 120, 35, "ENDED");
+    assert_shows_at(scene, 120, 35, "2 idle: d1 d3");
+}
+
+TEST(only_the_queen_that_is_cut_off_has_a_note_about_its_links)
+{
+    cut_off(unused_model(scene), 3);
+    assert_shows_at(scene, 120, 35, "q3 is cut off from the leader");
+    assert_shows_at(scene, 120, 35, "no link to q1,q2,q4,q5");
+    assert_int_equal(count_shown(scene, "no link"), 1);
+}
+
+/* With twelve queens, "q1" is also the beginning of three other names. */
+TEST(no_text_ends_in_the_middle_of_a_name_at_any_width)
+{
+    struct model *model = calm_model(scene, 12, 2);
+    int cut_texts = 0;
+    cut_off(model, 2);
+    fixture_answer_drone(model, 1, 8, 0, 0);
+    model_take_event(model, EVENT_INFO, "the links to q10, q11, q12, d1 and d2 of %s were cut by somebody",
+                     "queen-1.example.org:8080, queen-2.example.org:8080 and queen-3.example.org:8080");
+    for (int columns = UI_PANELS_COLUMNS_MIN; columns <= 260; columns++) {
+        for (int rows = 12; rows <= 60; rows += 12) {
+            const char *screen = screen_text(scene, columns, rows, false);
+            for (const char *sign = screen; (sign = strchr(sign + 1, '>'));) {
+                cut_texts += sign[-1] == ',';
+                if (isalnum((unsigned char)sign[-1]))
+                    fail_msg("a word is cut at %dx%d:\n%s", columns, rows, screen);
+            }
+        }
+    }
+    assert_true(cut_texts > 100);
+}
+
+TEST(a_text_field_shows_the_word_that_is_being_typed)
+{
+    press(scene, "Sone two-two-two-two-two-two-two-two-two-two-two-two-two-two-two-two-two-two-two");
+    press_key(scene, KEYS_HOME);
+    assert_shows(scene, "one two-two-two");
+}
