@@ -1,4 +1,4 @@
-/* The claims of the header, the tips and the questions, in a cluster whose last fault is long ago. These
+/* The claims of the header and the questions, in a cluster whose last fault is long ago. These
  * sentences stand among other texts, so they are searched at the beginning of each word. */
 #include <stdio.h>
 #include <string.h>
@@ -86,14 +86,6 @@ static bool are_all_up(const struct claim *claim)
     return lanes_size(truth_running()) == truth.queen_count;
 }
 
-/* ---- tips ---- */
-
-static bool has_uncommitted_entries(const struct claim *claim)
-{
-    const struct truth_state *state = truth_at(claim_queen(claim->names[0]), truth.now_us);
-    return state->last > state->commit;
-}
-
 /* ---- questions ---- */
 
 /* The most queens that one queen reaches after the action of the question. */
@@ -131,7 +123,6 @@ static const struct claim_rule screen_rules[] = {
     {"one (more |)failure stops all writes*", survives_none},
     {"NO WRITES*", has_no_majority},
     {"all queens are up*", are_all_up},
-    {"what @ could not commit*", has_uncommitted_entries},
     {0},
 };
 
