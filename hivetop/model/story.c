@@ -39,24 +39,13 @@ static const struct {
     [HIVE_EVENT_WRITE_UNKNOWN] = {true, EVENT_WARNING, EVENT_OTHER, ACTION_NONE},
 };
 
-/* The list is "q1,q2" or "q1, q2". */
-static bool has_name(const char *list, const char *name)
-{
-    for (size_t bytes; *list; list += bytes + strspn(list + bytes, ", ")) {
-        bytes = strcspn(list, ", ");
-        if (bytes == strlen(name) && memcmp(list, name, bytes) == 0)
-            return true;
-    }
-    return false;
-}
-
 /* The event separates these nodes from all others. A long list of the others may lack its last drones. */
 static bool is_partition(const struct model *model, const struct hive_event *event, const char *side)
 {
     for (size_t i = 0; i < model->node_count; i++) {
         const struct node *node = model->nodes[i];
-        bool is_inside = has_name(side, node->name), is_peer = has_name(event->peer, node->name);
-        if (is_inside != has_name(event->node, node->name) ||
+        bool is_inside = story_has_name(side, node->name), is_peer = story_has_name(event->peer, node->name);
+        if (is_inside != story_has_name(event->node, node->name) ||
             (node->is_supervised && node->role == HIVE_ROLE_QUEEN && is_inside == is_peer))
             return false;
     }

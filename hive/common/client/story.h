@@ -11,7 +11,7 @@ const struct hive_event *story_end(const struct hive_story *story);
 const struct hive_event *story_last_before(const struct hive_story *story, const struct hive_event *end,
                                            enum hive_event_kind kind, const char *node, uint64_t term);
 
-/* `names` is a list such as "q1, q2"; an empty one stands for all. */
+/* `names` is a list such as "q1, q2" or "q1,q2"; an empty one stands for all. */
 bool story_has_name(const char *names, const char *name);
 
 #endif

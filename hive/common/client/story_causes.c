@@ -54,7 +54,7 @@ bool story_has_name(const char *names, const char *name)
 {
     size_t bytes = strlen(name);
     for (const char *at = names; bytes && (at = strstr(at, name)); at += bytes) {
-        bool is_start = at == names || at[-1] == ' ', is_end = !at[bytes] || at[bytes] == ',';
+        bool is_start = at == names || at[-1] == ' ' || at[-1] == ',', is_end = !at[bytes] || at[bytes] == ',';
         if (is_start && is_end)
             return true;
     }

@@ -165,7 +165,7 @@ static void add_own_step(struct election *election, const struct hive_event *eve
         return;
     if (event->kind == HIVE_EVENT_PRE_VOTE || event->kind == HIVE_EVENT_CANDIDATE)
         add_request(election, event);
-    else if (event->kind == HIVE_EVENT_NOBODY_WON)
+    else if (event->kind == HIVE_EVENT_NOBODY_WON && !(election->is_won && event->term == election->term))
         add_step(election, ELECTION_NOBODY_WON, event, LANES_NONE, 0);
 }
 
@@ -269,14 +269,6 @@ static void sort_steps(struct election *election)
     }
 }
 
-/* Faults after the win are no steps, but a vote that follows them shows their effect. */
-static void set_late_scene(const struct search *search, struct election_step *vote)
-{
-    vote->is_after_return = (vote->actors & scene_out_of_reach(&vote->scene, vote->candidate)) != 0;
-    for (const struct hive_event *event = search->end; event < vote->event; event++)
-        scene_apply(&search->election->lanes, event, &vote->scene);
-}
-
 static void set_scenes(const struct search *search)
 {
     struct election *election = search->election;
@@ -301,8 +293,11 @@ static void set_scenes(const struct search *search)
                  step->kind != ELECTION_REFUSAL)
             scene.leaders &= ~step->actors;
         step->scene = scene;
-        if (step->kind == ELECTION_VOTE && step->event >= search->end)
-            set_late_scene(search, step);
+        /* Faults after the win are no steps, but a vote that follows them shows their effect. */
+        step->is_after_return = step->kind == ELECTION_VOTE && step->event >= search->end &&
+                                step->actors & scene_out_of_reach(&scene, step->candidate);
+        for (const struct hive_event *event = search->end; event < step->event; event++)
+            scene_apply(&election->lanes, event, &step->scene);
     }
 }
 
