@@ -60,6 +60,9 @@ static inline int claim_queen(uint64_t set)
  * run until the next poll of hivetop, or until `launcher why` asked it. */
 bool claim_is_reported(const struct claim *claim, int queen, int64_t time_us);
 
+/* True if the duration after " in " in the sentence is this one, except for rounding. */
+bool claim_has_duration(const struct claim *claim, int64_t duration_us);
+
 /* Judges the sentence of the row by `rules` or as a fault, and its lines as of `scene_us`. */
 void claims_check_row(const struct claim_rule *rules, struct claim *claim, int64_t scene_us);
 

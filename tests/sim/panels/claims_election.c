@@ -245,6 +245,12 @@ void claims_check_election(const struct election *election, bool is_of_launcher)
     const char *rounds = strstr(title, ", after ");
     if (!claims_judge(title_rules, &claim))
         claims_count("the title has a judge", false, &claim);
+    if (strstr(title, " won in ")) {
+        int64_t won_us;
+        truth_winner(election->term, &won_us);
+        claims_count("the duration of an election", claim_has_duration(&claim, won_us - election->begin_us),
+                     &claim);
+    }
     if (rounds)
         claims_count("the number of rounds", strtol(rounds + 8, NULL, 10) == count_rounds(election->term),
                      &claim);

@@ -1,4 +1,5 @@
 /* The claims about faults, and the lines that show which queens are down or paused. */
+#include <stdlib.h>
 #include <string.h>
 
 #include "sim/panels/claims.h"
@@ -93,6 +94,15 @@ bool claim_is_reported(const struct claim *claim, int queen, int64_t time_us)
         if (!state->is_up || state->is_paused || state->is_stopping)
             return false;
     return true;
+}
+
+bool claim_has_duration(const struct claim *claim, int64_t duration_us)
+{
+    char *unit;
+    double shown = strtod(strstr(claim->text, " in ") + 4, &unit);
+    double shown_us = shown * (strncmp(unit, " ms", 3) == 0 ? 1e3 : 1e6);
+    double late_us = shown_us - (double)duration_us, rounding_us = 100 + shown_us / 50;
+    return late_us > -rounding_us && late_us < CLAIM_TURN_US + rounding_us;
 }
 
 static bool is_right_line(enum lanes_line line, const struct truth_state *state)

@@ -1,6 +1,4 @@
 /* The claims about a write, and about the repair of a log. */
-#include <stdlib.h>
-#include <string.h>
 #include <sys/param.h>
 
 #include "sim/panels/claims.h"
@@ -75,7 +73,8 @@ static bool has_no_effect(const struct claim *claim)
 
 static bool has_not_appended(const struct claim *claim)
 {
-    return write_of(claim)->author != claim_queen(claim->names[0]);
+    return write_of(claim)->author != claim_queen(claim->names[0]) ||
+           write_of(claim)->appended_us > claim->time_us;
 }
 
 static bool is_acknowledged(const struct claim *claim)
@@ -100,7 +99,7 @@ static bool is_appended(const struct claim *claim)
 {
     int queen = claim_queen(claim->names[0]);
     return queen == write_of(claim)->author && claim->numbers[0] == write_of(claim)->index &&
-           has_entry(claim, truth_at(queen, claim->time_us)->in_log);
+           write_of(claim)->appended_us == claim->time_us;
 }
 
 static bool has_carried_entry(const struct claim *claim, int from, int to, bool has_arrived)
@@ -138,11 +137,13 @@ static bool is_unconfirmed(const struct claim *claim)
     return is_sent(claim);
 }
 
-/* The count is not above what is on disk and confirmed, and a majority means a commit. */
+/* The count is not above what is on disk, and a majority means a commit unless the leader steps down. */
 static bool is_right_count(const struct claim *claim, uint64_t copies)
 {
-    return (int)copies <= lanes_size(stored_by(claim)) && (int)copies <= counted_by(claim, claim->time_us) &&
-           ((int)copies < truth.needed || write_of(claim)->committed_us <= claim->time_us);
+    const struct truth_write *write = write_of(claim);
+    bool is_waiting =
+        write->committed_us > claim->time_us && truth_at(write->author, claim->time_us)->role == RAFT_LEADER;
+    return (int)copies <= lanes_size(stored_by(claim)) && !(is_waiting && (int)copies >= truth.needed);
 }
 
 static bool is_counted(const struct claim *claim)
@@ -298,11 +299,8 @@ static bool is_committed(const struct claim *claim)
 
 static bool is_committed_in_time(const struct claim *claim)
 {
-    char *unit;
-    double shown = strtod(strstr(claim->text, " in ") + 4, &unit);
-    double shown_us = shown * (strcmp(unit, " ms") == 0 ? 1e3 : 1e6);
-    double late_us = shown_us - (double)(write_of(claim)->committed_us - write_of(claim)->sent_us);
-    return is_committed(claim) && late_us > -100 - shown_us / 50 && late_us < CLAIM_TURN_US + shown_us / 50;
+    return is_committed(claim) &&
+           claim_has_duration(claim, write_of(claim)->committed_us - write_of(claim)->sent_us);
 }
 
 /* The count is that of the leader when it was polled last. */
@@ -326,6 +324,21 @@ static const struct claim_rule title_rules[] = {
     {0},
 };
 
+/* Judges the labels "in the log" and "committed" that the picture of the cluster gives the queens after the
+ * step. It shows a copy from the moment at which it is sent. */
+static void check_labels(const struct claim *claim, const struct write_step *step)
+{
+    uint64_t holders = 0;
+    EACH_QUEEN(queen, step->holders)
+        for (const struct truth_state *state = truth_at(queen, truth.now_us);
+             state->time_us >= write_of(claim)->sent_us; state--)
+            if (has_entry(claim, state->in_log) || state->time_us == write_of(claim)->appended_us)
+                holders |= TRUTH_BIT(queen);
+    claims_count("the queens that have got the entry", holders == step->holders, claim);
+    if (step->informed)
+        claims_count("the queens that know of the commit", is_committed(claim), claim);
+}
+
 void claims_check_write(const struct write_diagram *write)
 {
     struct claim claim = {.text = write->title,
@@ -343,6 +356,8 @@ void claims_check_write(const struct write_diagram *write)
         if (step->kind == WRITE_FAULT) /* one before the request has no time in the diagram */
             claim.time_us = step->event->time_us;
         claims_check_row(row_rules, &claim, step->time_us);
+        claim.time_us = step->time_us;
+        check_labels(&claim, step);
         if (claim.row->votes && step->kind != WRITE_COMMIT)
             claims_count("the dots that count copies", is_right_count(&claim, (uint64_t)claim.row->votes),
                          &claim);
@@ -357,14 +372,18 @@ static bool is_never_committed(const struct claim *claim)
     return state->commit < claim->numbers[0];
 }
 
-/* The queen that the sentence names as the cause was the last leader before the election. */
+/* The queen that the sentence names as the cause was the last leader that hivetop can know of. */
 static bool has_succeeded(const struct claim *claim)
 {
     int64_t won_us;
-    raft_term term = claim->numbers[0] - 1;
-    while (term > 0 && !truth_winner(term, &won_us))
-        term--;
-    return is_elected(claim) && truth_winner(term, &won_us) == claim_queen(claim->names[1]);
+    for (raft_term term = claim->numbers[0] - 1; term > 0; term--) {
+        int winner = truth_winner(term, &won_us);
+        if (winner == claim_queen(claim->names[1]))
+            return is_elected(claim);
+        if (winner && claim_is_reported(claim, winner, won_us))
+            return false;
+    }
+    return false;
 }
 
 static const struct claim_rule event_rules[] = {

@@ -19,6 +19,9 @@
 #define RUN_US      (25000 * MS)
 #define SETTLE_US   (3000 * MS) /* after a fault, in addition to some election timeouts */
 
+/* hivetop keeps the requests of this many writes, so the user gives up older ones. */
+#define REMEMBERED_WRITES 4
+
 static struct user {
     struct sim_random random;
     int write_count;
@@ -45,13 +48,14 @@ static void take_answer(struct world *world, const struct sim_answer *answer, vo
 {
     struct request *request = context;
     uint64_t value = (uint64_t)request->value;
+    bool is_remembered = user.write_count - request->value < REMEMBERED_WRITES;
     truth_record(world);
     if (answer->outcome == SIM_DONE) {
         truth.writes[value].is_acknowledged = true;
         dashboard_add_event(request->queen, HIVE_EVENT_WRITE_DONE, value, answer->index);
     } else if (answer->outcome == SIM_UNKNOWN) {
         dashboard_add_event(request->queen, HIVE_EVENT_WRITE_UNKNOWN, value, 0);
-    } else if (answer->hint && !request->is_redirected && !truth.writes[value].index) {
+    } else if (answer->hint && !request->is_redirected && is_remembered && !truth.writes[value].index) {
         dashboard_add_event(request->queen, HIVE_EVENT_WRITE_REDIRECTED, value, 307);
         request->queen = (int)answer->hint;
         request->is_redirected = true;

@@ -35,6 +35,7 @@ static void find_new_writes(const struct node *node, const struct raft *raft, ra
             continue;
         write->index = index;
         write->term = entry->term;
+        write->appended_us = truth.now_us;
         write->author = (int)node->number;
     }
 }

@@ -44,6 +44,7 @@ struct truth_write {
     raft_index index;
     raft_term term;
     int author;
+    int64_t appended_us;
     /* When its entry was first committed, or another one at its index. */
     int64_t committed_us, overruled_us;
     bool is_acknowledged;

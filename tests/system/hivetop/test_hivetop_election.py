@@ -205,6 +205,22 @@ def test_a_write_is_followed_to_its_commit_also_in_a_recording(state, open_termi
         terminal.await_text(row)
 
 
+def test_the_copies_that_are_counted_are_those_that_hive_trace_has_on_disk(state, open_terminal):
+    terminal, leader, _ = watch_leader(state, open_terminal)
+    names = {state.node(f"q{n}")["address"]: f"q{n}" for n in range(1, 6)}
+    terminal.select(leader)
+    for number in range(1, 4):
+        terminal.press("E")
+        index, rows, count = terminal.await_text(rf"(?s)WRITE x={number}: .*as entry (\d+)(.*)(\d) of 5: committed").groups()
+        steps = call(state.node(leader)["address"], "GET", f"/entries/{index}/trace", token=None).json()["steps"]
+        on_disk = [names.get(step.get("peer"), leader) for step in steps if step["step"] in ("synced", "confirmed")]
+        counted = []
+        for queens, copies in re.findall(r"((?:q\d, )*q\d) ha(?:s|ve) it on disk: (\d) of 5", rows):
+            counted += queens.split(", ")
+            assert set(counted) == set(on_disk[:int(copies)])
+        assert len(counted) == int(count) >= 3
+
+
 def test_a_write_at_a_leader_that_is_cut_off_is_replaced(state, open_terminal):
     terminal, leader, _ = watch_leader(state, open_terminal)
     terminal.select(leader)
