@@ -242,6 +242,9 @@ static void adopt(struct hive_request *request, const struct node *node, const s
     bool is_move = is_vouched && change.generation;
     command.type = is_move ? FSM_DATA_ADOPT : FSM_DATA_REPLACE;
     data_place_complete_adoption(scheduler, &command);
+    if (data_place_find(scheduler, &owner).is_deletion_stuck) /* or the adoption would wait for that drone */
+        queen_propose(node->queen, &(struct fsm_command){.type = FSM_DATA_DELETED, .key = command.key},
+                      queen_ignore_answer, NULL);
     queen_propose(node->queen, &command, on_changed, request);
 }
 

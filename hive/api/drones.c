@@ -234,12 +234,6 @@ static struct fsm_bytes bytes_of(const char *text)
     return (struct fsm_bytes){.data = text, .size = strlen(text)};
 }
 
-static void ignore_answer(const struct queen_answer *answer, void *context)
-{
-    (void)answer;
-    (void)context;
-}
-
 static void on_dismissed(const struct queen_answer *answer, void *context)
 {
     struct hive_request *request = context;
@@ -256,7 +250,7 @@ static void dismiss(struct queen *queen, const char *address, queen_done *done, 
     const struct fsm_command removal = {.type = FSM_DRONE_REMOVE, .drone = bytes_of(address)};
     const struct fsm_command forgetting = {
         .type = FSM_DRONE_DRAIN, .drone = removal.drone, .drain = FSM_DRAIN_FORGET};
-    queen_propose(queen, &removal, ignore_answer, NULL);
+    queen_propose(queen, &removal, queen_ignore_answer, NULL);
     queen_propose(queen, &forgetting, done, context);
 }
 
@@ -278,7 +272,7 @@ static void record_stop(struct registration *registration, const struct fsm_dron
                                         .version = bytes_of(registration->version),
                                         .hostname = bytes_of(drone->hostname),
                                         .former = bytes_of("")};
-    queen_propose(registration->node->queen, &closing, ignore_answer, NULL);
+    queen_propose(registration->node->queen, &closing, queen_ignore_answer, NULL);
     queen_propose(registration->node->queen, &removal, on_left, registration);
 }
 

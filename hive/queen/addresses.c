@@ -32,11 +32,6 @@ struct addresses {
 /* ---- the leader ---- */
 
 /* A change that fails is proposed again in the next round. */
-static void ignore_answer(const struct queen_answer *answer, void *context)
-{
-    (void)answer, (void)context;
-}
-
 static void correct_members(const struct addresses *addresses, const struct raft_configuration *members)
 {
     for (size_t i = 0; i < members->count; i++) {
@@ -49,7 +44,7 @@ static void correct_members(const struct addresses *addresses, const struct raft
         hive_log_info("a queen has a new address", LOG_S("old", change.member.address),
                       LOG_S("new", address));
         snprintf(change.member.address, sizeof change.member.address, "%s", address);
-        queen_change(addresses->queen, &change, ignore_answer, NULL);
+        queen_change(addresses->queen, &change, queen_ignore_answer, NULL);
         return;
     }
 }

@@ -551,7 +551,7 @@ static void answer_backups(struct queen *queen, raft_index up_to, enum queen_out
     }
 }
 
-static void ignore_answer(const struct queen_answer *answer, void *context)
+void queen_ignore_answer(const struct queen_answer *answer, void *context)
 {
     (void)answer, (void)context;
 }
@@ -572,7 +572,7 @@ void queen_offer_leadership(struct queen *queen)
         const struct raft_member *member = &members->members[queen->offered++ % members->count];
         if (member->kind == RAFT_MEMBER_VOTER && member->id != queen->id) {
             hive_log_warning("offering the leadership to another queen", LOG_S("to", member->address));
-            queen_transfer(queen, member->id, ignore_answer, NULL);
+            queen_transfer(queen, member->id, queen_ignore_answer, NULL);
             return;
         }
     }

@@ -83,6 +83,8 @@ void queen_destroy(struct queen *queen);
 
 /* Replicates a command, stamped with the current time. The command is copied. */
 void queen_propose(struct queen *queen, const struct fsm_command *command, queen_done *done, void *context);
+/* The callback for a request whose outcome does not matter. */
+void queen_ignore_answer(const struct queen_answer *answer, void *context);
 
 /* Calls back when the state machine may be read: linearizably (only on the leader), or, if `stale`, at once,
  * before this function returns. */

@@ -131,6 +131,9 @@ static void append_obstacle(const struct fsm *fsm, const struct data_place *plac
                                 "the cluster was restored from a backup that has no record of its data");
     else if (!place->data)
         hive_buffer_append_text(text, "the cluster has no record of its data");
+    else if (place->is_deletion_stuck)
+        hive_buffer_format(text, "its old data cannot be deleted while %s is away",
+                           home_of(fsm, place->data));
     else if (!place->drone)
         hive_buffer_format(text, "its data is on %s, which is away", home_of(fsm, place->data));
     else if (place->is_open)

@@ -183,7 +183,8 @@ static void judge_heir(const struct scheduler *scheduler, struct data_place *pla
     if (heir->is_deleting && !is_beside)
         return;
     place->heir = heir;
-    place->can_compare = is_beside && heir->inherited_index == place->data->bequeathed_index &&
+    place->can_compare = is_beside && !place->data->is_deleting &&
+                         heir->inherited_index == place->data->bequeathed_index &&
                          has_usable_copy(place->drone, place->data) && has_usable_copy(place->drone, heir) &&
                          !fsm_data_is_in_use(scheduler->fsm, heir);
 }
@@ -193,7 +194,8 @@ static void judge_existing(const struct scheduler *scheduler, struct data_place 
     const struct fsm *fsm = scheduler->fsm;
     const struct fsm_data *data = place->data;
     judge_heir(scheduler, place);
-    if (!place->drone)
+    place->is_deletion_stuck = data->is_deleting && !(place->drone && is_home(data, place->drone));
+    if (!place->drone || place->is_deletion_stuck)
         return;
     const struct data_copy *copy = data_copies_find(&place->drone->copies.list, data->directory);
     uint64_t generation = copy ? copy->generation : 0;

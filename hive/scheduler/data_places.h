@@ -36,6 +36,8 @@ struct data_place {
     const struct live_drone *heir_drone;
     /* Both copies are idle on `drone`, which can find out whether the heir has changed its copy. */
     bool can_compare;
+    /* `data` is being deleted, but the drone that must confirm that is away. */
+    bool is_deletion_stuck;
     /* A drone has not sent its list yet, and the decision needs it. */
     bool is_undecided;
     /* A task may start: on `drone`, or without `data`, anywhere. */

@@ -16,7 +16,8 @@ const char *progress_explain_pending(struct scheduler *scheduler, const struct f
     const struct fsm_data *data = fsm_data_of(scheduler->fsm, task);
     struct policy policy;
     policy_read(task, &policy);
-    if (data && fsm_data_is_busy(scheduler->fsm, data) && !fsm_task_is_on_drone(task))
+    if (data && fsm_data_is_busy(scheduler->fsm, data) && !fsm_task_is_on_drone(task) &&
+        !data_place_find(scheduler, &data->owner).is_deletion_stuck)
         return data->is_deleting ? "its old data is being deleted: see 'hive data'"
                                  : "the last task with its data has not ended yet";
     if (data && fsm_data_is_held(data, hive_clock_monotonic_ms() + scheduler->offset_ms))

@@ -388,6 +388,8 @@ static bool is_occupied(const struct scheduler *scheduler, const struct fsm_data
 static bool awaits_data(const struct scheduler *scheduler, const struct data_place *place, int64_t now_ms)
 {
     const struct fsm_data *data = place->orphan_drone ? place->orphan : place->data;
+    if (place->is_deletion_stuck)
+        return false;
     return place->is_undecided || is_occupied(scheduler, data, now_ms) ||
            is_occupied(scheduler, place->heir, now_ms);
 }

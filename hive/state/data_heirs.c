@@ -39,13 +39,35 @@ static bool has_rival(const struct fsm *fsm, const struct fsm_data_owner *heir)
     return false;
 }
 
-/* An owner that has given up its own data wants to start empty, unless the other data was used since. Before
+/* Returns true if the data that an owner has given up was the original of `data`. The row no longer records
+ * that, but the tasks show it: `data` came from another owner, and has run since the owner's last task. */
+static bool was_its_original(const struct fsm *fsm, const struct fsm_data *data,
+                             const struct fsm_data *given_up)
+{
+    bool began_empty = !data->inherited_index && data->created_index;
+    struct task_row *row = task_row_find(fsm->tasks, data->task);
+    if (began_empty || !row)
+        return false;
+    for (; row && row->task.number < given_up->created_index; row = RB_NEXT(task_tree, , row)) {
+        if (!row->task.slot)
+            continue;
+        const struct fsm_data_owner owner = fsm_data_owner_of(&row->task);
+        if (data_row_of(fsm, &owner) == given_up)
+            return false;
+    }
+    return true;
+}
+
+/* Returns true if an owner that has given up its own data wants to start empty, instead of on a copy of
+ * `data`. It does not if `data` has started since, or if the user has only removed its original. Before
  * format 6, that order was not recorded, and only data that no task has had counts as later. */
-static bool is_declined(const struct fsm_data *data, const struct fsm_data *given_up)
+static bool is_declined(const struct fsm *fsm, const struct fsm_data *data, const struct fsm_data *given_up)
 {
     if (!given_up)
         return false;
-    return given_up->created_index ? data->issued < given_up->created_index : data->task != 0;
+    if (!given_up->created_index)
+        return data->task != 0;
+    return data->issued < given_up->created_index && !was_its_original(fsm, data, given_up);
 }
 
 /* Returns the first row with the name of `owner`, whatever its application is, or the next such row after
@@ -95,7 +117,7 @@ struct fsm_inheritance fsm_data_inheritance(const struct fsm *fsm, const struct 
         if (data->phase == FSM_DATA_IS_GIVEN_UP || fsm_data_heir(fsm, data)) {
             found.is_ambiguous |= is_between_applications && !own; /* the data may have come from there */
         } else if ((!is_between_applications || is_unknown(data)) && !data->is_deleting &&
-                   !is_declined(data, own) && !fsm_data_is_kept(fsm, data)) {
+                   !is_declined(fsm, data, own) && !fsm_data_is_kept(fsm, data)) {
             found.is_ambiguous |= found.data || is_between_applications || has_rival(fsm, heir);
             found.data = data;
         }

@@ -108,26 +108,30 @@ int data_archive_restore(const struct cli *cli, const struct data_archive *archi
     return data_hold_finish(&hold, status);
 }
 
-/* Finds the right file for a restore that names no application, such as that of db.1 from BACKUP/db.1.tar.
- * That file has the data of /db.1, which may be an original that its service had left behind. If the backup
- * has the data of the owner that db.1 means, `*path` becomes that file, and the caller frees it. Otherwise,
- * an original is refused, since the user may want either its rows or those of its heir. */
+/* Finds the right file for a restore from a file such as BACKUP/db.1.tar. That file has the data of /db.1,
+ * which may be an original that its service had left behind. If the backup also has the data of the owner
+ * that db.1 means, `*path` becomes that file, and the caller frees it. Otherwise, an original is refused,
+ * since the user may want either its rows or those of its heir. A full name keeps the file that was given. */
 static enum hive_exit choose_file(const struct cli *cli, const struct data_archive *archive, char **path)
 {
     struct data_hold data = {.cli = cli, .name = archive->name};
-    char *given = hive_strdup(archive->path), *plain = hive_format("/%s", archive->name);
+    const char *separator = strchr(archive->name, '/'), *name = separator ? separator + 1 : archive->name;
+    char *given = hive_strdup(archive->path), *plain = hive_format("/%s", name);
     const char *directory = dirname(given);
     char *plain_file = backup_folder_archive(directory, plain);
     const char *slash = strrchr(archive->path, '/');
     bool is_plain = strcmp(slash ? slash + 1 : archive->path, strrchr(plain_file, '/') + 1) == 0;
     cJSON *contents = is_plain && !data_hold_look_up(&data) ? backup_folder_read(directory, NULL) : NULL;
-    char *owner = hive_format("%s/%s", data.record.application, archive->name);
+    char *owner = hive_format("%s/%s", data.record.application, name);
     const char *heir = json_text(backup_folder_find_entry(contents, plain), "copied_for");
     enum hive_exit status = HIVE_EXIT_OK;
     if (*data.record.application && backup_folder_find_entry(contents, owner)) {
-        *path = backup_folder_archive(directory, owner);
-        cli_fail(HIVE_EXIT_OK, "%s means %s, so its file is %s", archive->name, owner, *path);
-    } else if (*heir) {
+        char *own_file = backup_folder_archive(directory, owner);
+        cli_fail(HIVE_EXIT_OK, "%s has the files of %s, and %s those of %s: restoring the %s", archive->path,
+                 plain, own_file, owner, separator ? "former" : "latter");
+        *path = separator ? NULL : hive_strdup(own_file);
+        free(own_file);
+    } else if (*heir && !separator) {
         char *heirs_file = backup_folder_archive(directory, heir);
         status =
             cli_fail(HIVE_EXIT_CONFLICT,
@@ -156,7 +160,7 @@ int cli_data_restore(const struct cli *cli)
     if (cli->arguments.count > 3)
         status = cli_find_open_drone(cli, cli->arguments.items[3], &archive.site);
     char *path = NULL;
-    if (!status && !strchr(archive.name, '/'))
+    if (!status)
         status = choose_file(cli, &archive, &path);
     if (path)
         archive.path = path;

@@ -4,7 +4,7 @@ import json
 
 import pytest
 from cluster import await_
-from data_apps import WAIT, advice, application, await_starts, await_waiting, do, folder_of, run_alone, starts
+from data_apps import WAIT, advice, application, await_starts, await_waiting, do, folder_of, listing, run_alone, starts
 from programs import start_drone
 
 pytestmark = pytest.mark.cluster(queen=["--drone-lost", "60s"], drone=["--name", "first"])
@@ -51,7 +51,7 @@ def test_the_name_alone_restores_the_rows_that_were_in_use(cluster, tmp_path):
     (folder_of(cluster) / "files/starts").write_text("mistake")
     assert "shop+db.1.tar" in do(cluster, "data", "restore", "db.1", original)
     assert starts(folder_of(cluster)) == ["alone", "shop"]
-    do(cluster, "data", "restore", "shop/db.1", original)
+    assert "shop+db.1.tar" in do(cluster, "data", "restore", "shop/db.1", original)
     assert starts(folder_of(cluster)) == ["alone"]
 
 
@@ -61,6 +61,33 @@ def test_an_original_is_not_restored_for_another_owner_by_its_name_alone(cluster
     do(cluster, "data", "adopt", "store/db.1", "first", folder_of(cluster).name)
     assert "shop+db.1.tar" in do(cluster, "data", "restore", "db.1", original, status=6)
     assert starts(folder_of(cluster)) == ["alone", "shop"]
+
+
+def test_deleting_an_original_is_no_wish_to_start_empty(cluster):
+    def delete_own_data():
+        do(cluster, "data", "delete", "/db.1")
+        await_(lambda: len(listing(cluster)["directories"]) == 1, "it is deleted")
+
+    delete_own_data()
+    do(cluster, "down", application(cluster, "shop"))
+    run_alone(cluster)
+    await_starts(cluster, ["alone", "shop", "alone"])
+    do(cluster, "stop", "--wait", "db")
+    delete_own_data()  # but deleting the data that was in use is one
+    run_alone(cluster)
+    await_starts(cluster, ["alone"], "/db.1")
+
+
+def test_an_original_that_cannot_be_deleted_does_not_block_its_owner(cluster):
+    first = cluster.drones[0]
+    cluster.await_drones(start_drone(cluster, "--name", "second"))
+    do(cluster, "data", "move", "db.1", "second")
+    first.terminate()
+    do(cluster, "data", "delete", "/db.1")
+    do(cluster, "down", application(cluster, "shop"))
+    run_alone(cluster)
+    do(cluster, *advice(await_waiting(cluster, "shop/db.1 has used a copy"), "adopt"))
+    await_starts(cluster, ["alone", "shop", "shop", "alone"])
 
 
 def test_an_original_on_a_retired_machine_fails_no_backup(cluster, start_cluster, tmp_path):
