@@ -120,12 +120,11 @@ def remove_application(user):
 
 @step(lambda known: set(known.left_at) - {known.owner}, weight=2)
 def delete_originals(user):
-    """The user deletes the data of former owners by its full name. If one returns, there is nothing to ask."""
+    """The user deletes the data of former owners by its full name."""
     for entry in user.shell.peek_json("hive data")["directories"]:
         owner, name = owner_of(entry), entry["name"].split("/")[-1]
         if (owner, name) not in user.wanted_data():
             user.shell.run(f"hive data delete {owner}/{name}")
-    user.known.left_at.clear()
 
 
 @step()
