@@ -13,7 +13,8 @@
 #define HIVE_EVENT_CAUGHT_UP LATER_KIND(2) /* `to` is its match index */
 
 /* Of queens, about the followed write: a put of LOAD_FOLLOWED_KEY. `term` is the term of its entry, and `to`
- * its index. A leader reports its own copy as STORED with itself as the `peer`; those of release 1.4.0 do not. */
+ * its index. A leader reports its own copy as STORED with itself as the `peer`; those of release 1.4.0 do
+ * not. */
 #define HIVE_EVENT_APPENDED  LATER_KIND(3) /* `from` is the value; `peer`: the leader that has sent it */
 #define HIVE_EVENT_SENT      LATER_KIND(4) /* to `peer` */
 #define HIVE_EVENT_STORED    LATER_KIND(5) /* `peer` has it on disk; `voters` is 1 if that one counts */

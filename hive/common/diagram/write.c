@@ -305,8 +305,8 @@ static bool has_arrived(const struct search *search, const struct write_step *st
     return false;
 }
 
-/* Sets the arrows, counts and holders of all steps. Returns the copies with which the author still waits for a
- * majority, or 0 if it has stopped counting. */
+/* Sets the arrows, counts and holders of all steps. Returns the copies with which the author still waits for
+ * a majority, or 0 if it has stopped counting. */
 static int count_copies(const struct search *search, int64_t settled_us)
 {
     struct write_diagram *write = search->write;

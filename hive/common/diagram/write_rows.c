@@ -21,7 +21,7 @@ static const struct scene_wording wordings[WRITE_STEP_KINDS] = {
     [WRITE_COPY]       = {LANES_SIGN_YES,    LANES_GOOD,    "@ [has|have] it on disk: = of %", "= of % have it"},
     [WRITE_CAUGHT_UP]  = {LANES_SIGN_YES,    LANES_GOOD,    "@ has caught up: match index >", "@: match >"},
     [WRITE_COMMIT]     = {LANES_SIGN_LEADER, LANES_LEADING, "= of %: committed, as a majority has it", "= of %: committed"},
-    [WRITE_LATE_COMMIT] = {LANES_SIGN_LEADER, LANES_LEADING, "@ commits its own entry, and # with it", "# with a later entry"},
+    [WRITE_LATE_COMMIT] = {LANES_SIGN_LEADER, LANES_LEADING, "@ commits its own entry, and # with it", "@ commits # indirectly"},
     [WRITE_SUCCESS]    = {LANES_SIGN_YES,    LANES_GOOD,    "@ answers the client: success", "@: success"},
     [WRITE_REFUSAL]    = {LANES_SIGN_NO,     LANES_BAD,     "@ does not take it: !", "no: !"},
     [WRITE_UNKNOWN]    = {LANES_SIGN_DOT,    LANES_ASKING,  "@ answers \"unknown\", not \"success\"", "@: outcome unknown"},

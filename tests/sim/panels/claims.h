@@ -1,6 +1,6 @@
-/* The claims of a screen, and whether they are true. A claim is a sentence as the user reads it: a table has a
- * pattern for each sentence, and a judge that compares its names and numbers with the truth. A sentence of a
- * diagram that no pattern matches counts as false, so a new sentence needs a judge. */
+/* The claims of a screen, and whether they are true. A claim is a sentence as the user reads it: a table has
+ * a pattern for each sentence, and a judge that compares its names and numbers with the truth. A sentence of
+ * a diagram that no pattern matches counts as false, so a new sentence needs a judge. */
 #ifndef SIM_PANELS_CLAIMS_H
 #define SIM_PANELS_CLAIMS_H
 
@@ -32,8 +32,8 @@ struct claim {
     const char *context;
 };
 
-/* In a pattern, @ matches one or more queens, % a number, * the rest of the text, and (one|other) one of these
- * texts. A table ends with a zeroed row. */
+/* In a pattern, @ matches one or more queens, % a number, * the rest of the text, and (one|other) one of
+ * these texts. A table ends with a zeroed row. */
 struct claim_rule {
     const char *pattern;
     bool (*is_true)(const struct claim *claim);

@@ -25,7 +25,8 @@ static uint64_t stored_by(const struct claim *claim)
     return queens;
 }
 
-/* The copies that the author of the entry can count in this state; none unless it leads the term of the entry. */
+/* The copies that the author of the entry can count in this state; none unless it leads the term of the
+ * entry. */
 static int counted_in(const struct claim *claim, const struct truth_state *state)
 {
     if (state->role != RAFT_LEADER || state->term != write_of(claim)->term)

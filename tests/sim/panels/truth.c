@@ -113,6 +113,7 @@ static void record_state(struct node *node)
         read_disk(node->shadow, &state);
     if (queen->count) {
         state.time_us = queen->states[queen->count - 1].time_us;
+        /* NOLINTNEXTLINE(bugprone-suspicious-memory-comparison): the padding of both is zeroed */
         if (memcmp(&state, &queen->states[queen->count - 1], sizeof state) == 0)
             return;
         state.time_us = truth.now_us;

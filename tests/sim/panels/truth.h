@@ -1,7 +1,7 @@
 /* What really happened in a simulated cluster: the state and the disk of each queen at each moment, every
  * message, and the fate of each write of the user. It is taken from the simulator, and never from the events
- * that queens report. Queens are numbered from 1, and bit 0 of a set stands for q1, as in a diagram. Times are
- * Unix times in microseconds. */
+ * that queens report. Queens are numbered from 1, and bit 0 of a set stands for q1, as in a diagram. Times
+ * are Unix times in microseconds. */
 #ifndef SIM_PANELS_TRUTH_H
 #define SIM_PANELS_TRUTH_H
 
