@@ -536,7 +536,7 @@ const struct api_meaning api_meanings[] = {
     {"Transfer.checked_bytes", "How much of the files was read for their checksum"},
     {"Transfer.total_bytes", "The size of the files without blocks of zeros; 0 while it is unknown"},
     {"Transfer.has_checksum", "The archive has a checksum, with which received files are verified"},
-    {"Prefetch.fetching", "False once the drone has the files, or has failed to get them"},
+    {"Prefetch.fetching", "False: the drone answers once it has the files, or has failed to get them"},
     {"Upload.missing", "The numbers of the pieces that are not stored yet"},
     {"Upload.has_old_drones", "A drone has a release that cannot run tasks with a project"},
     {"Upload.free_bytes", "The room below --max-store-bytes; null: there is no limit"},

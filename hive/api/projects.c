@@ -7,6 +7,7 @@
 #include "api/routes.h"
 #include "base/parse.h"
 #include "drone/drone.h"
+#include "drone/fetcher.h"
 #include "hive/memory.h"
 #include "project/pieces.h"
 #include "queen/sweeper.h"
@@ -322,16 +323,22 @@ void handle_get_piece(struct hive_request *request, void *context)
         answer_read(request, context, false, on_piece_read, request);
 }
 
+/* Answers the request of the leader once the fetch has ended. */
+static void on_prefetched(void *request)
+{
+    struct hive_buffer json = {0};
+    hive_buffer_append_text(&json, "{\"fetching\":false}");
+    hive_request_reply_json(request, 200, &json);
+}
+
 void handle_prefetch_project(struct hive_request *request, void *context)
 {
     const struct node *node = context;
     const char *project = hive_request_segment(request, 0, NULL), *task = hive_request_query(request, "task");
-    if (!node->drone || !pieces_is_id(project) || !task || !fsm_task_number(task)) {
+    if (!node->drone || !pieces_is_id(project) || !task || !fsm_task_number(task))
         hive_request_reply_problem(request, 400, "bad-request", "this needs a drone, a project and a task");
-        return;
-    }
-    struct hive_buffer json = {0};
-    hive_buffer_format(&json, "{\"fetching\":%s}",
-                       drone_prefetch(node->drone, task, project) ? "true" : "false");
-    hive_request_reply_json(request, 200, &json);
+    else if (drone_fetcher(node->drone))
+        fetcher_prefetch(drone_fetcher(node->drone), task, project, on_prefetched, request);
+    else
+        on_prefetched(request);
 }

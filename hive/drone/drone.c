@@ -5,7 +5,6 @@
 
 #include "drone/copies.h"
 #include "drone/exec.h"
-#include "drone/fetcher.h"
 #include "drone/hollow.h"
 #include "drone/registration.h"
 #include "drone/transfers.h"
@@ -399,9 +398,9 @@ int drone_publish(struct drone *drone, const struct task_order *order, const cJS
     return code ? code : published_set(drone->published, table, reply, context, error);
 }
 
-bool drone_prefetch(struct drone *drone, const char *id, const char *project)
+struct fetcher *drone_fetcher(const struct drone *drone)
 {
-    return drone->exec && fetcher_prefetch(exec_fetcher(drone->exec), id, project);
+    return drone->exec ? exec_fetcher(drone->exec) : NULL;
 }
 
 void drone_find_task(struct drone *drone, const char *cluster, const char *id, uint32_t attempt,

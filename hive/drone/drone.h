@@ -120,8 +120,8 @@ struct transfers *drone_transfers(const struct drone *drone);
 int drone_publish(struct drone *drone, const struct task_order *order, const cJSON *table,
                   published_reply *reply, void *context, struct hive_error *error);
 
-/* See fetcher_prefetch. */
-bool drone_prefetch(struct drone *drone, const char *id, const char *project);
+/* Returns NULL if the drone runs no programs. */
+struct fetcher *drone_fetcher(const struct drone *drone);
 
 /* See task_runner_find. */
 void drone_find_task(struct drone *drone, const char *cluster, const char *id, uint32_t attempt,

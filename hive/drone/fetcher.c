@@ -29,7 +29,9 @@ enum {
 struct job {
     TAILQ_ENTRY(job) link;
     struct fetcher *fetcher;
-    struct task *task; /* NULL: the files are for the successor of the task `id` */
+    struct task *task;  /* NULL: the files are for the successor of the task `id` */
+    fetcher_done *done; /* only without a task */
+    void *context;
     char id[HIVE_ID_BYTES], project[HIVE_DIGEST_BYTES];
     uint32_t attempt;
     atomic_bool is_cancelled;
@@ -46,8 +48,6 @@ struct fetcher {
     pthread_mutex_t lock;
     pthread_cond_t changed;
     TAILQ_HEAD(, job) jobs;
-    /* The project of the last job without a task, until its end is reported. */
-    char prefetched[HIVE_DIGEST_BYTES];
     /* Shared by jobs until the directory of the task names the project; exclusive for trimming. */
     pthread_rwlock_t cache_lock;
 };
@@ -187,6 +187,7 @@ static void conclude(const struct job *job, int result, struct hive_error *error
     if (!job->task) {
         hive_log_info("fetched ahead for an update", LOG_S("id", job->id), LOG_N("pieces", job->fetched),
                       LOG_S("result", result ? error->message : "complete"));
+        job->done(job->context);
     } else if (task_is_stopping(job->task)) {
         task_refuse(job->task, "this drone is stopping");
     } else if (job->is_cancelled) {
@@ -207,8 +208,6 @@ static void remove_job(struct job *job)
     struct fetcher *fetcher = job->fetcher;
     pthread_mutex_lock(&fetcher->lock);
     TAILQ_REMOVE(&fetcher->jobs, job, link);
-    if (!job->task)
-        memcpy(fetcher->prefetched, job->project, sizeof job->project);
     hive_buffer_finish(&job->index);
     free(job->is_missing);
     free(job);
@@ -240,13 +239,11 @@ static void *run_job(void *argument)
     return NULL;
 }
 
-static bool start_job(struct fetcher *fetcher, struct task *task, const char *id, const char *project)
+/* Queues the job, which it takes over, and starts its thread. Returns false if there is no thread. */
+static bool start_job(struct fetcher *fetcher, struct job *job, const char *id, const char *project)
 {
-    struct job *job = hive_calloc(1, sizeof *job);
     pthread_t thread;
     job->fetcher = fetcher;
-    job->task = task;
-    job->attempt = task ? task_attempt(task) : 0;
     snprintf(job->id, sizeof job->id, "%s", id);
     snprintf(job->project, sizeof job->project, "%s", project);
     pthread_mutex_lock(&fetcher->lock);
@@ -262,22 +259,21 @@ static bool start_job(struct fetcher *fetcher, struct task *task, const char *id
 
 void fetcher_add(struct fetcher *fetcher, struct task *task, const char *project)
 {
-    if (!start_job(fetcher, task, task_id(task), project))
+    struct job *job = hive_calloc(1, sizeof *job);
+    job->task = task;
+    job->attempt = task_attempt(task);
+    if (!start_job(fetcher, job, task_id(task), project))
         task_refuse(task, "cannot start a thread to fetch its files");
 }
 
-bool fetcher_prefetch(struct fetcher *fetcher, const char *id, const char *project)
+void fetcher_prefetch(struct fetcher *fetcher, const char *id, const char *project, fetcher_done *done,
+                      void *context)
 {
-    const struct job *job;
-    bool is_fetching = false;
-    pthread_mutex_lock(&fetcher->lock);
-    TAILQ_FOREACH(job, &fetcher->jobs, link)
-        is_fetching |= strcmp(job->project, project) == 0;
-    bool has_ended = strcmp(fetcher->prefetched, project) == 0;
-    if (has_ended)
-        fetcher->prefetched[0] = '\0';
-    pthread_mutex_unlock(&fetcher->lock);
-    return !has_ended && (is_fetching || start_job(fetcher, NULL, id, project));
+    struct job *job = hive_calloc(1, sizeof *job);
+    job->done = done;
+    job->context = context;
+    if (!start_job(fetcher, job, id, project))
+        done(context);
 }
 
 /* Without an id: all. */

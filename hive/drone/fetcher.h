@@ -25,9 +25,12 @@ struct fetcher *fetcher_create(const struct fetcher_config *config);
 /* Returns at once. Later the task is started, refused, or reported as ended. */
 void fetcher_add(struct fetcher *fetcher, struct task *task, const char *project);
 
-/* Fetches the project for the successor of a task that still runs. Call it until it returns false: then that
- * has succeeded or failed. */
-bool fetcher_prefetch(struct fetcher *fetcher, const char *id, const char *project);
+typedef void fetcher_done(void *context);
+
+/* Fetches the project for the successor of the task `id`, which still runs. Returns at once. Any thread calls
+ * `done` exactly once, when the fetch has succeeded or failed. */
+void fetcher_prefetch(struct fetcher *fetcher, const char *id, const char *project, fetcher_done *done,
+                      void *context);
 
 /* Reports this attempt as stopped if it has not been started. */
 void fetcher_cancel(struct fetcher *fetcher, const char *id, uint32_t attempt);

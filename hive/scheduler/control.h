@@ -37,6 +37,7 @@ struct pending_request {
     uint32_t local_restarts;   /* the same */
     bool has_started;          /* the same, whether it is ready or not */
     int64_t longest_pause_ms;  /* before the next request about the task */
+    int64_t timeout_ms;        /* for the answer of the drone; 0: one heartbeat interval */
     bool is_program;           /* its reports have an exit code */
     bool is_old;               /* it had begun to run HIVE_UPDATE_UP_MS or more before */
     bool is_stop;              /* the task is to be stopped or moved */

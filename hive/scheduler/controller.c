@@ -19,6 +19,9 @@
 #define BEHIND_PAUSE_MS 5
 /* When tasks that fit on no drone have used up their time, they wait for this time. */
 #define HOMELESS_PAUSE_MS 10
+/* An update waits this long for a drone that fetches ahead. It is less than the time after which a change
+ * counts as stalled. */
+#define PREFETCH_MS 50000
 
 static void run(struct controller *controller);
 
@@ -159,23 +162,16 @@ static void propose_assignment(struct controller *controller, const struct fsm_t
     propose_step(controller, task->number, &command);
 }
 
-/* After an error, the drone tries again when it gets the new instance. */
+/* Lets the update go on, whatever the answer is. The request is never repeated, so it cannot hold up an update
+ * for longer than its timeout. A drone that lacks files fetches them when it gets the new instance. */
 static void on_prefetch_answered(struct hive_http_response *response, void *context)
 {
     struct pending_request *request = context;
-    struct controller *controller = request->controller;
-    struct scheduler_item *item = scheduler_find(&controller->scheduler, request->task);
-    cJSON *json = response->status == 200
-                      ? hive_json_parse_object(response->body.data, response->body.size, NULL)
-                      : NULL;
-    bool is_over = !cJSON_IsTrue(hive_json_find(json, "fetching"));
-    cJSON_Delete(json);
-    int64_t due_ms = hive_clock_monotonic_ms() + (is_over ? 0 : RETRY_MS);
+    struct scheduler_item *item = scheduler_find(&request->controller->scheduler, request->task);
+    (void)response;
     if (item)
-        item->has_prefetched = is_over;
-    scheduler_done(&controller->scheduler, request->task, due_ms);
-    control_run_by(controller, due_ms);
-    control_finish_request(request);
+        item->has_prefetched = true;
+    control_repeat_after(request, 0);
 }
 
 /* An instance with data ends before its successor starts, so it keeps running until its drone has fetched the
@@ -197,6 +193,7 @@ static bool prefetch(struct controller *controller, const struct fsm_task *servi
     char *path = hive_format("/projects/%.*s/prefetch?task=%s", (int)project.size, project.data, id);
     struct pending_request *request = control_new_request(controller, drone->address);
     request->task = service->number;
+    request->timeout_ms = PREFETCH_MS;
     control_send_request(request, drone->name, "POST", path, NULL, on_prefetch_answered);
     free(path);
     return true;

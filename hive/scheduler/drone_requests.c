@@ -67,7 +67,7 @@ void control_send_request(struct pending_request *request, const char *name, con
         .content_type = body ? "application/json" : NULL,
         .body = body ? body->data : NULL,
         .body_bytes = body ? body->size : 0,
-        .timeout_ms = config->heartbeat_ms,
+        .timeout_ms = request->timeout_ms ? request->timeout_ms : config->heartbeat_ms,
         .response_bytes = HIVE_BODY_BYTES,
     };
     hive_http_client_start(client_of(request->controller, request->address), &http, on_answered, request);

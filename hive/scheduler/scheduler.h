@@ -72,7 +72,7 @@ struct scheduler_item {
     /* Of a service; monotonic: changes of its instances are not planned before the first time, and it is not
      * spread before the second. */
     int64_t next_plan_ms, spread_ms;
-    /* Of a service: its last step has found that the drone of the next instance to stop has the new files. */
+    /* Of a service: its last step has let the drone of the next instance to stop fetch the new files. */
     bool has_prefetched;
     struct schedules_cache next_run;
 
