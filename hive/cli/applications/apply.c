@@ -1,6 +1,9 @@
 /* hive apply and hive down. Each run compares the file with the tasks of the cluster, and keeps no state of
- * its own, so the next run finishes one that was interrupted. Runs of apply take turns; down does not wait,
- * so that it can end one that is stuck. */
+ * its own, so the next run finishes one that was interrupted.
+ *
+ * Runs of apply take no lock. Each change depends on the version of the application that the plan was made
+ * for (application_version.c), so the run that has begun to change last is the only one that can go on. An
+ * overtaken run changes nothing more. If it was not stuck, it waits for the result of the later run. */
 #include "cli/applications/application.h"
 #include "cli/tasks/failure.h"
 #include "cli/tasks/file_differences.h"
@@ -13,6 +16,11 @@
 #include "hive/memory.h"
 #include "hive/terminal.h"
 #include "state/tasks.h"
+
+/* A running job gets this time to finish, unless this run expects its success: then there is no limit. */
+#define JOB_GRACE_MS 10000
+/* A run that has waited for a service or job has made its next change after this time. */
+#define NEXT_CHANGE_MS 1000
 
 enum action { KEEP, CREATE, UPDATE, REPLACE, STOP, LEAVE };
 
@@ -49,8 +57,11 @@ struct apply {
     cJSON *others;  /* the unfinished tasks of the application that no step has */
     cJSON *foreign; /* the listed tasks outside the application that publish ports */
     int ports;      /* that the cluster publishes, after the steps that were checked */
-    struct turn turn;
-    char turn_name[HIVE_NAME_BYTES + 32];
+    struct application_version version;
+    bool is_overtaken; /* another command has changed the application since the plan was made */
+    bool is_stuck;     /* the service that was awaited last did not advance */
+    bool has_raised_version, must_replan;
+    int64_t grace_end_ms; /* monotonic; see JOB_GRACE_MS */
     cJSON *report;
     cJSON *data; /* the answer to GET /data, once an entry has needed it */
     bool has_changed, has_shortfall;
@@ -143,8 +154,8 @@ static enum hive_exit find_unfinished(struct apply *apply)
     return result;
 }
 
-/* `*task` is the last run of the job if that has succeeded. */
-static enum hive_exit find_success(const struct apply *apply, const char *name, cJSON **task)
+/* Sets `*task` to the newest task of the application that has this name, if there is one. */
+static enum hive_exit find_newest(const struct apply *apply, const char *name, cJSON **task)
 {
     enum hive_exit result;
     char *path = hive_format("/tasks?limit=%d&name=%s", HIVE_LIST_ENTRIES, name);
@@ -153,12 +164,19 @@ static enum hive_exit find_success(const struct apply *apply, const char *name, 
     for (int i = cJSON_GetArraySize(list); i-- > 0 && !result && !*task;)
         if (is_independent(cJSON_GetArrayItem(list, i)))
             result = get_own(apply, cJSON_GetArrayItem(list, i), task);
+    cJSON_Delete(all);
+    free(path);
+    return result;
+}
+
+/* `*task` is the last run of the job if that has succeeded. */
+static enum hive_exit find_success(const struct apply *apply, const char *name, cJSON **task)
+{
+    enum hive_exit result = find_newest(apply, name, task);
     if (strcmp(hive_task_of(*task).state, "succeeded") != 0) {
         cJSON_Delete(*task);
         *task = NULL;
     }
-    cJSON_Delete(all);
-    free(path);
     return result;
 }
 
@@ -290,24 +308,69 @@ static enum hive_exit check_ports_of_cluster(struct apply *apply, size_t index)
     return HIVE_EXIT_OK;
 }
 
-/* ---- waiting ---- */
-
-/* A run that is stuck ends its turn, since the next one may repair the cause. It needs another to go on. */
-static enum hive_exit take_turn(struct apply *apply)
+/* Deletes the plan, so that another one can be made. */
+static void forget_plan(struct apply *apply)
 {
-    if (apply->is_dry || apply->turn.is_taken)
-        return HIVE_EXIT_OK;
-    return turn_take(&apply->turn, &apply->cli, apply->turn_name, apply->wait.deadline_ms);
+    for (size_t i = 0; i < apply->application.count; i++) {
+        cJSON_Delete(apply->steps[i].task);
+        cJSON_Delete(apply->steps[i].differences);
+        apply->steps[i] = (struct step){0};
+    }
+    cJSON_Delete(apply->others);
+    cJSON_Delete(apply->foreign);
+    cJSON_Delete(apply->data);
+    cJSON_Delete(apply->report);
+    apply->data = NULL;
+    apply->ports = 0;
 }
 
-/* The plan is out of date if another run has had its turn meanwhile. */
-static enum hive_exit resume_changes(struct apply *apply)
+/* ---- other commands ---- */
+
+/* Returns CONFLICT, without a message, if another command has changed the application. */
+static enum hive_exit check_version(struct apply *apply)
 {
-    bool was_stuck = !apply->turn.is_taken;
-    enum hive_exit result = take_turn(apply);
-    if (!result && was_stuck && apply->turn.has_waited)
-        return cli_fail(HIVE_EXIT_CONFLICT, "another %s has taken over", apply->turn_name);
-    return result;
+    struct application_version known = apply->version, *present = &apply->version;
+    enum hive_exit result = application_version_read(&apply->cli, &apply->application, present);
+    apply->is_overtaken = present->newest_task > known.newest_task || present->updates > known.updates;
+    return apply->is_overtaken ? HIVE_EXIT_CONFLICT : result;
+}
+
+/* Returns true if the task has the program, replicas and schedule of `other`, a task or a request. */
+static bool is_alike(const cJSON *task, const cJSON *other)
+{
+    cJSON *differences = cJSON_CreateArray();
+    application_compare(task, other, differences);
+    bool is_same = !differences->child;
+    cJSON_Delete(differences);
+    return is_same && cJSON_Compare(application_program(task), application_program(other), true);
+}
+
+/* As check_version, before a step. A change of a schedule or of the number of replicas does not raise the
+ * version, so the task itself is compared if the step is such a change. */
+static enum hive_exit check_step(struct apply *apply, const cJSON *request, const struct step *step)
+{
+    struct hive_task task = hive_task_of(step->task);
+    const cJSON *replicas = hive_json_find(request, "replicas");
+    enum hive_exit result = check_version(apply);
+    if (result || step->action != UPDATE || (replicas && replicas->valueint == task.replicas))
+        return result;
+    cJSON *present;
+    result = cli_task_get(&apply->cli, step->id, &task, &present);
+    if (!result && !task.rolled_back_from)
+        apply->is_overtaken = !is_alike(present, step->task) && !is_alike(present, request);
+    cJSON_Delete(present);
+    return apply->is_overtaken ? HIVE_EXIT_CONFLICT : result;
+}
+
+/* ---- waiting ---- */
+
+/* Returns true if this run waits until the entry is up, or has succeeded. */
+static bool is_awaited(const struct apply *apply, const struct application_entry *entry)
+{
+    for (size_t i = 0; i < apply->application.count; i++)
+        if (application_depends_on(&apply->application.entries[i], entry->name))
+            return true;
+    return apply->must_wait;
 }
 
 static enum hive_exit await_goal(const struct apply *apply, enum cli_goal goal, const char *id, int revision)
@@ -322,12 +385,13 @@ static enum hive_exit await_goal(const struct apply *apply, enum cli_goal goal, 
     return cli_wait_for_goal(wait, id);
 }
 
-static enum hive_exit await_success(struct apply *apply, const char *name, const char *id)
+static enum hive_exit await_success(const struct apply *apply, const char *name, const char *id,
+                                    int64_t deadline_ms)
 {
     char explained[HIVE_ERROR_BYTES] = "";
     struct cli cli = apply->cli;
     enum hive_exit result = HIVE_EXIT_OK;
-    cli.is_patient = !apply->wait.deadline_ms;
+    cli.is_patient = !deadline_ms;
     for (int pause_ms = 0; !result; pause_ms = cli_longer_pause(pause_ms)) {
         struct hive_task task;
         cJSON *json;
@@ -340,17 +404,13 @@ static enum hive_exit await_success(struct apply *apply, const char *name, const
         if (hive_task_is_finished(&task) || (task.restart_at_ms && task.restarts >= HIVE_TASK_MANY_RESTARTS))
             result = cli_fail(HIVE_EXIT_FAILED, "the job %s has not succeeded: %s; see 'hive logs %s'", name,
                               *task.detail ? task.detail : task.state, id);
-        else if (apply->wait.deadline_ms && hive_clock_monotonic_ms() >= apply->wait.deadline_ms)
+        else if (deadline_ms && hive_clock_monotonic_ms() >= deadline_ms)
             result =
                 cli_fail(HIVE_EXIT_PENDING, "the job %s is not finished yet: see 'hive tasks %s'", name, id);
         else if (pause_ms == cli_longer_pause(pause_ms))
             cli_task_explain(&task, explained);
         if (result == HIVE_EXIT_FAILED)
             cli_failure_print_output(&cli, id);
-        if (hive_task_is(&task, "pending") && *explained)
-            turn_end(&apply->turn);
-        else if (!result)
-            result = take_turn(apply);
         cJSON_Delete(json);
     }
     return result;
@@ -362,9 +422,50 @@ static enum hive_exit await_entry(struct apply *apply, size_t index)
     struct step *step = &apply->steps[index];
     if (step->is_ready || apply->is_dry || hive_json_has(entry->request, "schedule"))
         return HIVE_EXIT_OK;
-    enum hive_exit result = entry->is_service ? await_goal(apply, CLI_GOAL_UP, step->id, step->revision)
-                                              : await_success(apply, entry->name, step->id);
+    enum hive_exit result = entry->is_service
+                                ? await_goal(apply, CLI_GOAL_UP, step->id, step->revision)
+                                : await_success(apply, entry->name, step->id, apply->wait.deadline_ms);
     step->is_ready = !result;
+    apply->is_stuck &= result == HIVE_EXIT_CONFLICT;
+    return result;
+}
+
+/* Lets a running job finish that this run would stop, since it may be the migration of another run. Then the
+ * plan is out of date. A job whose success is not expected may be meant to run for ever, so it gets only
+ * JOB_GRACE_MS. */
+static enum hive_exit spare_job(struct apply *apply, const cJSON *task, bool is_success_expected)
+{
+    struct hive_task job = hive_task_of(task);
+    bool is_running = hive_task_is(&job, "running") || hive_task_is(&job, "assigned") ||
+                      (hive_task_is(&job, "pending") && !*job.waiting_for && !job.restart_at_ms);
+    bool has_time = is_success_expected || hive_clock_monotonic_ms() < apply->grace_end_ms;
+    if (!is_running || job.is_stopping || job.is_unreachable || !has_time || apply->must_replan)
+        return HIVE_EXIT_OK;
+    cli_fail(HIVE_EXIT_OK, "waiting %s the running job %s to finish: 'hive stop %s' ends it now",
+             is_success_expected ? "for" : "up to 10 s for", job.name, job.id);
+    int64_t deadline_ms = is_success_expected ? apply->wait.deadline_ms : apply->grace_end_ms;
+    if (await_success(apply, job.name, job.id, deadline_ms) == HIVE_EXIT_PENDING && is_success_expected)
+        return cli_fail(HIVE_EXIT_CONFLICT, "nothing was changed: try again later");
+    if (apply->wait.deadline_ms) /* this wait does not count */
+        apply->wait.deadline_ms = hive_clock_monotonic_ms() + apply->cli.timeout_ms;
+    /* The run that has started the job goes on only now, so an older change is that of a later run. */
+    enum hive_exit result = check_version(apply);
+    apply->must_replan = !apply->is_overtaken || apply->version.is_changing;
+    return result;
+}
+
+/* Calls spare_job for each task that the plan stops. */
+static enum hive_exit spare_jobs(struct apply *apply)
+{
+    enum hive_exit result = HIVE_EXIT_OK;
+    for (size_t i = 0; i < apply->application.count && !result; i++) {
+        const struct application_entry *entry = &apply->application.entries[i];
+        if (apply->steps[i].action != KEEP)
+            result =
+                spare_job(apply, apply->steps[i].task, runs_once(entry->request) && is_awaited(apply, entry));
+    }
+    for (const cJSON *task = apply->others->child; task && apply->must_prune && !result; task = task->next)
+        result = spare_job(apply, task, false);
     return result;
 }
 
@@ -439,18 +540,47 @@ static void report(struct apply *apply, const char *name, const struct step *ste
     hive_buffer_finish(&text);
 }
 
+/* Sends a change on condition that the application still has the version that was read last. If the key of
+ * that version was used although the version is the same, the change is sent without the condition. */
+static cJSON *post_if_unchanged(struct apply *apply, struct hive_call call, enum hive_exit *result)
+{
+    struct cli cli = apply->cli;
+    struct hive_answer answer;
+    cJSON *json = NULL;
+    cli.harmless_problem = "key-reused";
+    call.key = apply->version.key;
+    *result = cli_call(&cli, call, &answer);
+    bool was_key_used = !*result && *answer.problem.type; /* for another change, or for the same one */
+    call.key = NULL;
+    if (was_key_used)
+        *result = check_version(apply);
+    if (!*result)
+        json = was_key_used ? cli_call_json(&apply->cli, call, NULL, result) : cJSON_Parse(answer.body.data);
+    hive_answer_finish(&answer);
+    return json;
+}
+
 /* Posts to /tasks/ID/CHANGE, or without `change`, submits. Frees `body`, which may be NULL. */
 static enum hive_exit post(struct apply *apply, struct step *step, const char *change, char *body)
 {
     enum hive_exit result;
+    struct hive_task old = hive_task_of(step->task);
+    /* A cluster that lists no applications may not have revisions either. */
+    bool makes_version = !change || (strcmp(change, "/update") == 0 && old.is_service && old.has_application);
     char *path = change ? cli_path("/tasks/", step->id, change) : hive_strdup("/submit_task");
-    cJSON *answer = cli_call_json(&apply->cli, cli_post(path, body), NULL, &result);
+    cJSON *answer = makes_version ? post_if_unchanged(apply, cli_post(path, body), &result)
+                                  : cli_call_json(&apply->cli, cli_post(path, body), NULL, &result);
     struct hive_task task = hive_task_of(answer);
     if (!change)
         snprintf(step->id, sizeof step->id, "%s", task.id);
     if (!change || task.revision)
         step->revision = task.revision;
+    if (!result && !change)
+        apply->version.newest_task = fsm_task_number(task.id);
+    else if (task.revision)
+        apply->version.updates += task.revision - 1 - application_count_updates(&old);
     apply->has_changed |= !result;
+    apply->has_raised_version |= !result && makes_version;
     cJSON_Delete(answer);
     free(path);
     free(body);
@@ -535,8 +665,10 @@ static enum hive_exit take_step(struct apply *apply, size_t index)
     for (size_t i = 0; i < index && !result && step->action != KEEP; i++)
         if (application_depends_on(entry, entries[i].name))
             result = await_entry(apply, i);
-    if (!result)
-        result = resume_changes(apply);
+    if (result == HIVE_EXIT_CONFLICT) /* another command has replaced a dependency */
+        return result;
+    if (!result && step->action != KEEP && !apply->is_dry)
+        result = check_step(apply, entry->request, step);
     if (!result && apply->must_prune)
         result = free_ports(apply, entry);
     if (!result && step->action != KEEP && step->action != STOP)
@@ -544,10 +676,12 @@ static enum hive_exit take_step(struct apply *apply, size_t index)
                                        hive_json_find(apply->data, "directories"));
     if (!result && step->action != KEEP && !apply->is_dry)
         result = step->action == STOP ? stop(apply, step) : change(apply, entry, step);
-    if (result)
-        cli_fail(HIVE_EXIT_OK, "stopped at '%s': the next 'hive apply' continues there", entry->name);
-    else
+    /* If this run has changed nothing yet and the other one is still at work, this is the later run. */
+    apply->must_replan = apply->is_overtaken && !apply->has_raised_version && apply->version.is_changing;
+    if (!result)
         report(apply, entry->name, step);
+    else if (!apply->is_overtaken)
+        cli_fail(HIVE_EXIT_OK, "stopped at '%s': the next 'hive apply' continues there", entry->name);
     return result;
 }
 
@@ -571,19 +705,83 @@ static enum hive_exit dismiss_jobs(struct apply *apply, const char *state, bool 
     return result;
 }
 
+/* ---- a run that was overtaken ---- */
+
+/* Waits for the task that the entry has now, if this run would wait for its own. Returns CONFLICT if that
+ * task is missing or has ended, or if this run was to change the entry, which is still or again as before. */
+static enum hive_exit follow_entry(struct apply *apply, size_t index)
+{
+    const struct application_entry *entry = &apply->application.entries[index];
+    struct step *step = &apply->steps[index];
+    cJSON *json = NULL;
+    enum hive_exit result = find_newest(apply, entry->name, &json);
+    struct hive_task task = hive_task_of(json);
+    bool is_old_job = strcmp(task.id, hive_task_of(step->task).id) == 0;
+    bool is_as_before = step->action != KEEP && (runs_once(json) ? is_old_job : is_alike(json, step->task));
+    bool has_failed = hive_task_is_finished(&task) && !hive_task_is(&task, "succeeded");
+    snprintf(step->id, sizeof step->id, "%s", task.id);
+    step->revision = 0;
+    step->is_ready = false;
+    if (!result && (!json || is_as_before || has_failed))
+        result = HIVE_EXIT_CONFLICT;
+    else if (!result && is_awaited(apply, entry) && task.is_service == entry->is_service)
+        result = await_entry(apply, index);
+    cJSON_Delete(json);
+    return result;
+}
+
+/* Follows the run that has overtaken this one until it changes no more. Succeeds if the application then
+ * works, and nothing is left that this run was to change. */
+static enum hive_exit give_way(struct apply *apply)
+{
+    const struct application *application = &apply->application;
+    size_t taken = (size_t)cJSON_GetArraySize(apply->report);
+    bool has_woken_late = taken < application->count && !apply->version.is_changing;
+    enum hive_exit result = HIVE_EXIT_CONFLICT;
+    cli_fail(HIVE_EXIT_OK, "another command has changed %s meanwhile, so this one changes nothing more",
+             application->name);
+    for (bool goes_on = !apply->is_stuck; goes_on;) {
+        result = HIVE_EXIT_OK;
+        for (size_t i = 0; i < application->count && !result; i++)
+            result = follow_entry(apply, i);
+        if (result == HIVE_EXIT_PENDING)
+            return result;
+        cli_pause(NEXT_CHANGE_MS);
+        goes_on = check_version(apply) == HIVE_EXIT_CONFLICT;
+        has_woken_late &= !goes_on;
+    }
+    if (result || has_woken_late)
+        return cli_fail(HIVE_EXIT_CONFLICT, "%s is not applied: 'hive apply --dry-run' shows what differs",
+                        application->file);
+    for (size_t i = taken; i < application->count; i++) {
+        struct step step = {.action = KEEP};
+        memcpy(step.id, apply->steps[i].id, sizeof step.id);
+        report(apply, application->entries[i].name, &step);
+    }
+    return HIVE_EXIT_OK;
+}
+
 /* ---- the verbs ---- */
 
-static enum hive_exit bring_up(struct apply *apply)
+/* Begins an empty plan with the tasks of the application. */
+static enum hive_exit begin_plan(struct apply *apply)
+{
+    forget_plan(apply);
+    apply->others = cJSON_CreateArray();
+    apply->foreign = cJSON_CreateArray();
+    apply->report = cJSON_CreateArray();
+    return find_unfinished(apply);
+}
+
+/* Compares the file with the cluster, and refuses what the leader would refuse halfway. */
+static enum hive_exit make_plan(struct apply *apply)
 {
     size_t count = apply->application.count;
-    apply->wait.has_shortfall = &apply->has_shortfall;
-    apply->wait.turn = &apply->turn;
-    snprintf(apply->turn_name, sizeof apply->turn_name, "hive apply of %s", apply->application.name);
-    enum hive_exit result = take_turn(apply);
-    if (apply->wait.deadline_ms) /* the wait for the turn does not count */
-        apply->wait.deadline_ms = hive_clock_monotonic_ms() + apply->cli.timeout_ms;
+    apply->must_replan = false;
+    apply->is_overtaken = false;
+    enum hive_exit result = application_version_read(&apply->cli, &apply->application, &apply->version);
     if (!result)
-        result = find_unfinished(apply);
+        result = begin_plan(apply);
     for (size_t i = 0; i < count && !result; i++)
         result = plan(apply, &apply->application.entries[i], &apply->steps[i]);
     for (size_t i = 0; i < count && !result; i++)
@@ -592,20 +790,48 @@ static enum hive_exit bring_up(struct apply *apply)
         result = check_ports(apply, i);
     for (size_t i = 0; i < count && !result; i++)
         result = check_ports_of_cluster(apply, i);
+    return result;
+}
+
+/* Makes the planned changes, and waits for them if that is needed. */
+static enum hive_exit carry_out_plan(struct apply *apply)
+{
+    size_t count = apply->application.count;
+    enum hive_exit result = HIVE_EXIT_OK;
     for (size_t i = 0; i < count && !result; i++) /* nothing is stopped unless all files fit */
         result = send_files(apply, &apply->application.entries[i], &apply->steps[i]);
     for (size_t i = 0; i < count && !result; i++)
         result = take_step(apply, i);
     /* Old instances may still use what is pruned. */
-    bool must_wait = apply->must_wait || (apply->must_prune && apply->others->child);
-    for (size_t i = 0; i < count && !result && must_wait; i++)
+    bool must_prune = apply->must_prune && apply->others->child;
+    for (size_t i = 0; i < count && !result && (apply->must_wait || must_prune); i++)
         result = await_entry(apply, i);
-    if (!result && apply->must_prune && apply->others->child)
-        result = resume_changes(apply);
+    if (!result && must_prune && !apply->is_dry)
+        result = check_version(apply);
     if (!result)
         result = drop_others(apply, apply->must_prune ? STOP : LEAVE);
     if (!result && apply->must_wait && !apply->is_dry)
         result = check_data_of_jobs(apply);
+    return result;
+}
+
+static enum hive_exit bring_up(struct apply *apply)
+{
+    enum hive_exit result;
+    apply->wait.has_shortfall = &apply->has_shortfall;
+    apply->wait.is_stuck = &apply->is_stuck;
+    apply->grace_end_ms = hive_clock_monotonic_ms() + JOB_GRACE_MS;
+    do {
+        result = make_plan(apply);
+        if (!result && !apply->is_dry)
+            result = spare_jobs(apply);
+        if (!result && !apply->must_replan)
+            result = carry_out_plan(apply);
+    } while (apply->must_replan && (!result || apply->is_overtaken));
+    if (result == HIVE_EXIT_CONFLICT && !apply->is_overtaken)
+        check_version(apply);
+    if (apply->is_overtaken)
+        result = give_way(apply);
     if (!result && apply->must_wait && !apply->is_dry && !apply->cli.json)
         printf("%s %s\n", apply->application.name,
                apply->has_shortfall ? "runs, but not as wanted: see 'hive apps'" : "is ready");
@@ -672,7 +898,7 @@ static enum hive_exit find_ended(struct apply *apply, struct step *awaited)
 
 static enum hive_exit take_down(struct apply *apply)
 {
-    enum hive_exit result = find_unfinished(apply);
+    enum hive_exit result = begin_plan(apply);
     for (size_t i = apply->application.count; i-- > 0 && !result;) {
         struct step *step = &apply->steps[i];
         for (int pause_ms = 0; !step->has_ended && !result; pause_ms = cli_longer_pause(pause_ms)) {
@@ -712,7 +938,6 @@ static enum hive_exit run_file(struct apply *apply, bool is_down)
         result = dismiss_jobs(apply, "failed", is_down);
     if (!result && !apply->is_dry)
         result = dismiss_jobs(apply, "lost", is_down);
-    turn_end(&apply->turn);
     if (apply->has_changed && (result == HIVE_EXIT_UNAVAILABLE || result == HIVE_EXIT_USAGE))
         return cli_fail(HIVE_EXIT_INCOMPLETE, "only a part of the changes was made");
     return result;
@@ -724,22 +949,14 @@ static int run_verb(const struct hive_command *command, int argc, char **argv, b
     int exit_status;
     if (!cli_parse(&apply.cli, command, argc, argv, &exit_status))
         return exit_status;
-    cJSON *document = cJSON_CreateObject();
-    apply.report = cJSON_AddArrayToObject(document, "tasks");
-    apply.others = cJSON_CreateArray();
-    apply.foreign = cJSON_CreateArray();
+    apply.report = cJSON_CreateArray();
     enum hive_exit result = run_file(&apply, is_down);
-    if (!result && apply.cli.json)
+    if (!result && apply.cli.json) {
+        cJSON *document = cJSON_CreateObject();
+        cJSON_AddItemToObject(document, "tasks", cJSON_Duplicate(apply.report, true));
         cli_print_json(document);
-    else
-        cJSON_Delete(document);
-    for (size_t i = 0; i < apply.application.count; i++) {
-        cJSON_Delete(apply.steps[i].task);
-        cJSON_Delete(apply.steps[i].differences);
     }
-    cJSON_Delete(apply.others);
-    cJSON_Delete(apply.foreign);
-    cJSON_Delete(apply.data);
+    forget_plan(&apply);
     application_finish(&apply.application);
     cli_end(&apply.cli);
     return (int)result;

@@ -480,7 +480,7 @@ static int run(struct lock *lock)
     lock->path = cli_path("/kv/", lock->key, "");
     do {
         struct key_watch *watch = key_watch_create(&lock->cli.target, &ends);
-        lock_queue_init(&lock->queue, &lock->cli.target, LOCK_TICKETS, lock->key, lock->ttl_ms);
+        lock_queue_init(&lock->queue, &lock->cli.target, lock->key, lock->ttl_ms);
         exit_status = acquire(lock, watch, is_patient);
         key_watch_destroy(watch);
         is_lost = false;

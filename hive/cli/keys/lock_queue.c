@@ -15,10 +15,9 @@
 #define DIGITS        20
 #define TICKET_TTL_MS 10000
 
-_Static_assert(sizeof TURN_TICKETS + DIGITS + 1 + DIGITS <= LOCK_TICKET_BYTES, "a ticket fits");
+_Static_assert(sizeof LOCK_TICKETS + DIGITS + 1 + DIGITS <= LOCK_TICKET_BYTES, "a ticket fits");
 
-void lock_queue_init(struct lock_queue *queue, struct hive_target *target, const char *tickets,
-                     const char *key, int64_t ttl_ms)
+void lock_queue_init(struct lock_queue *queue, struct hive_target *target, const char *key, int64_t ttl_ms)
 {
     char digest[HIVE_DIGEST_BYTES], host[HIVE_NAME_BYTES] = "";
     hive_digest(key, strlen(key), digest);
@@ -26,7 +25,7 @@ void lock_queue_init(struct lock_queue *queue, struct hive_target *target, const
         .target = target, .key = key, .ttl_ms = ttl_ms < TICKET_TTL_MS ? ttl_ms : TICKET_TTL_MS};
     gethostname(host, sizeof host - 1);
     snprintf(queue->process, sizeof queue->process, "%s (pid %d)", *host ? host : "unknown", (int)getpid());
-    queue->prefix_bytes = snprintf(queue->ticket, sizeof queue->ticket, "%s%.*s/", tickets, DIGITS, digest);
+    queue->prefix_bytes = snprintf(queue->ticket, sizeof queue->ticket, LOCK_TICKETS "%.*s/", DIGITS, digest);
     hive_random_hex(queue->ticket + queue->prefix_bytes, DIGITS);
 }
 

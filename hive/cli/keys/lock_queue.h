@@ -25,10 +25,8 @@ struct lock_queue {
     char predecessor[LOCK_TICKET_BYTES];
 };
 
-/* `tickets` is LOCK_TICKETS or TURN_TICKETS. `target` and `key` must outlive the queue. A waiter that dies
- * keeps its place for at most `ttl_ms`. */
-void lock_queue_init(struct lock_queue *queue, struct hive_target *target, const char *tickets,
-                     const char *key, int64_t ttl_ms);
+/* `target` and `key` must outlive the queue. A waiter that dies keeps its place for at most `ttl_ms`. */
+void lock_queue_init(struct lock_queue *queue, struct hive_target *target, const char *key, int64_t ttl_ms);
 
 /* Reads the tickets. Without its own one, this waiter is behind all. Returns as hive_call. */
 enum hive_exit lock_queue_read(struct lock_queue *queue, int64_t timeout_ms, struct hive_error *error);

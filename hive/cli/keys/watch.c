@@ -16,7 +16,6 @@
 
 #include "base/child.h"
 #include "base/kernel.h"
-#include "base/lock_keys.h"
 #include "cli/cli.h"
 #include "cli/seek.h"
 #include "client/event_stream.h"
@@ -185,18 +184,13 @@ static void run_command(struct watch *watch, const char *type, const cJSON *json
     hive_buffer_finish(&value);
 }
 
-/* With --key, only that key is wanted. Without a prefix, the tickets of hive apply are not: they would make
- * "hive watch -- hive apply" run for ever. */
+/* True if the event is about the key of --key, or there is none. */
 static bool is_wanted(const struct watch *watch, const cJSON *json)
 {
     struct hive_buffer key = {0};
-    bool has_key = hive_json_bytes(json, "key", &key, NULL) == 0, wants = true;
-    if (has_key && watch->key)
-        wants = strcmp(key.data, watch->key) == 0;
-    else if (has_key && !*watch->prefix)
-        wants = strncmp(key.data, TURN_TICKETS, strlen(TURN_TICKETS)) != 0;
+    bool is_same = !watch->key || hive_json_bytes(json, "key", &key, NULL) || !strcmp(key.data, watch->key);
     hive_buffer_finish(&key);
-    return wants;
+    return is_same;
 }
 
 /* The event's object, with its name as the first field. */

@@ -2,7 +2,6 @@
 #ifndef CLI_WAIT_H
 #define CLI_WAIT_H
 
-#include "cli/keys/turn.h"
 #include "cli/tasks/task.h"
 
 #define CLI_WAIT_LIMIT_HELP                                                                                  \
@@ -17,7 +16,8 @@ struct cli_wait {
     int replicas;        /* what CLI_GOAL_SCALED waits for; else the number that was found last */
     int64_t deadline_ms; /* monotonic; 0: none */
     bool *has_shortfall; /* or NULL; it is set if the goal is reached, but the service is not as wanted */
-    struct turn *turn;   /* or NULL; it is ended if the service is stuck, which the next one may repair */
+    bool *is_stuck;      /* or NULL; whether the service had an obstacle, or no progress, at the last poll */
+    int outdated, idle_polls; /* the old instances that were left, and the polls since that number changed */
     int polls;
     int revision;                       /* of the service after the change; 0: the one found first */
     bool has_failed, has_stopped_first; /* both were printed */

@@ -6,7 +6,6 @@
 #include <string.h>
 
 #define LOCK_TICKETS "hive/waiters/"
-#define TURN_TICKETS LOCK_TICKETS "turn-" /* those of hive apply */
 
 static inline bool lock_is_key(const char *key)
 {

@@ -23,7 +23,7 @@ def start_apply(cluster, tmp_path):
 
     def start(**sections):
         command = [HIVE, "apply", "--wait", "--connect", cluster.queens[0].address, write(tmp_path / "first.yaml", **sections)]
-        started.append(subprocess.Popen(command, env=cluster.environment, text=True, stdout=subprocess.PIPE))
+        started.append(subprocess.Popen(command, env=cluster.environment, text=True, stdout=subprocess.PIPE, stderr=subprocess.PIPE))
         assert started[-1].stdout.readline().endswith(": created\n")
         return started[-1]
 
@@ -33,15 +33,31 @@ def start_apply(cluster, tmp_path):
         process.communicate()
 
 
-@pytest.mark.slow
 def test_an_apply_with_a_short_timeout_follows_one_that_was_killed(cluster, start_apply, tmp_path):
     start_apply(jobs={"migrate": SLEEP}).kill()
     assert "web: created" in do(cluster, "apply", write(tmp_path / "hive.yaml", services={"web": SLEEP}), "--timeout=5s")
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("jobs", [{"worker": {"command": ["sleep", "601"]}}, {"other": {"command": ["true"]}}], ids=["replaced", "pruned"])
+def test_an_apply_ends_a_job_that_runs_for_ever(cluster, tmp_path, jobs):
+    first = json.loads(do(cluster, "apply", write(tmp_path / "hive.yaml", jobs={"worker": SLEEP}), "--json"))["tasks"][0]["id"]
+    cluster.await_task(first, "running")
+    do(cluster, "apply", write(tmp_path / "hive.yaml", jobs=jobs), "--prune", "--timeout=5s")
+    assert cluster.task(first)["state"] == "stopped"
+
+
+def test_a_job_of_the_application_restarts_one_of_its_services(cluster, tmp_path):
+    restart = [HIVE, "restart", "--connect", cluster.queens[0].address, "db"]
+    job = {"command": restart, "environment": {"HIVE_TOKEN": TOKEN}, "depends_on": ["db"]}
+    services = {"db": SLEEP, "web": {**SLEEP, "depends_on": ["reload"]}}
+    assert "web: created" in do(cluster, "apply", write(tmp_path / "hive.yaml", services=services, jobs={"reload": job}))
+
+
 def test_an_apply_repairs_the_dependency_for_which_another_waits(cluster, start_apply, tmp_path):
     web = {**SLEEP, "depends_on": ["db"]}
     first = start_apply(services={"db": {**SLEEP, **TYPING_ERROR}, "web": web})
+    assert "is waiting" in first.stderr.readline()
     do(cluster, "apply", write(tmp_path / "hive.yaml", services={"db": SLEEP, "web": web}), f"--timeout={PATIENCE_S}s")
     assert first.wait(PATIENCE_S) == 6
 
@@ -58,13 +74,6 @@ def test_a_job_frees_the_port_of_a_later_service(cluster, tmp_path):
     cutover = {"command": [HIVE, "stop", "--connect", cluster.queens[0].address, "legacy"], "environment": {"HIVE_TOKEN": TOKEN}}
     web = {**SLEEP, "publish": {"http": port}, "depends_on": ["cutover"]}
     assert "web: created" in do(cluster, "apply", write(tmp_path / "hive.yaml", services={"web": web}, jobs={"cutover": cutover}))
-
-
-def test_an_apply_does_not_wake_a_watch_of_all_keys(cluster, tmp_path):
-    do(cluster, "put", "before", "1")
-    do(cluster, "apply", write(tmp_path / "hive.yaml", services={"web": SLEEP}))
-    do(cluster, "put", "after", "2")
-    assert [line.split("\t")[2] for line in do(cluster, "watch", "--after=0", "--count=2").splitlines()] == ["before", "after"]
 
 
 def test_the_ports_of_a_service_without_instances_do_not_count(tmp_path):

@@ -4,12 +4,11 @@ import json
 import pathlib
 import random
 import re
-import signal
 import subprocess
 
 import jsonschema
 import pytest
-from cluster import BUILD, PATIENCE_S, ROOT, await_, free_ports
+from cluster import BUILD, ROOT, await_, free_ports
 from programs import start_drone, verb
 from stoppable import stoppable
 
@@ -262,65 +261,6 @@ def start_apply(cluster, file):
     for process in started:
         process.kill()
         process.communicate()
-
-
-def migration(folder, name):
-    """It lasts until the folder has a file `go`."""
-    script = f"cd {folder}; echo begin {name} >> log; until [ -e go ]; do sleep 0.05; done; echo end {name} >> log"
-    return {"migrate": {"command": ["sh", "-c", script]}}
-
-
-def test_two_applies_take_turns(cluster, start_apply, file, tmp_path):
-    first = start_apply(jobs=migration(tmp_path, 1))
-    await_((tmp_path / "log").exists, "the first migration runs")
-    second = start_apply(jobs=migration(tmp_path, 2))
-    assert "another hive apply of shop is running" in second.stdout.readline()
-    write(file, jobs=migration(tmp_path, 3))
-    assert "try again later" in output(cluster, "apply", file, "--timeout=2s", status=6)
-    assert "would be replaced" in output(cluster, "apply", file, "--dry-run")
-    (tmp_path / "go").touch()
-    assert (first.wait(PATIENCE_S), second.wait(PATIENCE_S)) == (0, 0)
-    assert (tmp_path / "log").read_text().splitlines() == ["begin 1", "end 1", "begin 2", "end 2"]
-
-
-def test_an_apply_that_is_ended_leaves_nothing_to_wait_for(cluster, start_apply, tmp_path):
-    first = start_apply(jobs=migration(tmp_path, 1))
-    await_((tmp_path / "log").exists, "the migration runs")
-    first.terminate()
-    assert first.wait(PATIENCE_S) == -signal.SIGTERM
-    assert cluster.request("GET", "/kv?prefix=").json()["entries"] == []
-
-
-def test_an_apply_that_is_stuck_lets_the_next_one_repair_its_service(start_apply):
-    first = start_apply(services={"web": {**SLEEP, "drone_labels": ["typing=error"]}})
-    assert first.stdout.readline() == "web: created\n"
-    assert start_apply(services={"web": SLEEP}).wait(PATIENCE_S) == 0
-    assert first.wait(PATIENCE_S) == 6
-
-
-def test_an_apply_that_was_stuck_has_its_turn_again_for_a_migration(cluster, start_apply, tmp_path):
-    def sections(name):
-        job = {**migration(tmp_path, name)["migrate"], "depends_on": ["db"]}
-        return {"services": {"db": {**SLEEP, "drone_labels": ["disk=ssd"]}}, "jobs": {"migrate": job}}
-
-    first = start_apply(**sections(1))
-    assert first.stdout.readline() == "db: created\n"
-    await_(lambda: not cluster.request("GET", "/kv?prefix=").json()["entries"], "it has ended its turn")
-    start_drone(cluster, "--label=disk=ssd")
-    await_((tmp_path / "log").exists, "the migration runs")
-    assert "another hive apply of shop is running" in start_apply(**sections(2)).stdout.readline()
-
-
-def test_an_apply_that_was_stuck_does_not_undo_a_later_one(cluster, start_apply, tmp_path):
-    db = {"db": {**SLEEP, "drone_labels": ["disk=ssd"]}}
-    first = start_apply(services=db, jobs={"migrate": {"command": ["true"], "depends_on": ["db"]}})
-    assert first.stdout.readline() == "db: created\n"
-    start_apply(jobs=migration(tmp_path, 2))
-    await_((tmp_path / "log").exists, "the later migration runs")
-    start_drone(cluster, "--label=disk=ssd")
-    assert any("another hive apply of shop is running" in line for line in first.stdout)
-    (tmp_path / "go").touch()
-    assert "has taken over" in first.stdout.read() and first.wait(PATIENCE_S) == 6
 
 
 def test_the_last_line_of_a_wait_is_up_to_date(cluster, start_apply, tmp_path):
