@@ -86,6 +86,33 @@ static bool are_all_up(const struct claim *claim)
     return lanes_size(truth_running()) == truth.queen_count;
 }
 
+/* ---- tips ---- */
+
+static bool would_elect_another(const struct claim *claim)
+{
+    (void)claim;
+    int leader = find_leader();
+    return leader && truth_largest_reach(truth_running() & ~TRUTH_BIT(leader), 0) >= truth.needed;
+}
+
+static bool has_cut_link(const struct claim *claim)
+{
+    EACH_QUEEN(queen, UINT64_MAX) {
+        if (truth_at(queen, claim->time_us)->cuts)
+            return true;
+    }
+    return false;
+}
+
+static bool has_queen_down(const struct claim *claim)
+{
+    EACH_QUEEN(queen, UINT64_MAX) {
+        if (!truth_at(queen, claim->time_us)->is_up)
+            return true;
+    }
+    return false;
+}
+
 /* ---- questions ---- */
 
 /* The most queens that one queen reaches after the action of the question. */
@@ -110,8 +137,7 @@ static bool leaves_no_majority(const struct claim *claim)
 
 static bool is_replaceable_leader(const struct claim *claim)
 {
-    uint64_t others = truth_running() & ~TRUTH_BIT(claim->queen);
-    return claim->queen == find_leader() && truth_largest_reach(others, 0) >= truth.needed;
+    return claim->queen == find_leader() && would_elect_another(claim);
 }
 
 static const struct claim_rule screen_rules[] = {
@@ -123,6 +149,9 @@ static const struct claim_rule screen_rules[] = {
     {"one (more |)failure stops all writes*", survives_none},
     {"NO WRITES*", has_no_majority},
     {"all queens are up*", are_all_up},
+    {"press K to kill the leader, and watch the election*", would_elect_another},
+    {"press X to heal the links*", has_cut_link},
+    {"press R to restart the node*", has_queen_down},
     {0},
 };
 

@@ -117,6 +117,8 @@ static void check_screen(int key, int queen)
     struct hive_buffer text = {0};
     struct cells cells;
     ui_init(&ui, all_screens, 500);
+    /* The tips depend on what the user has tried. */
+    ui.has_tried[ACTION_KILL] = ui.has_tried[ACTION_PARTITION] = model.now_ms % 2;
     for (int presses = 0; presses <= 2 * truth.queen_count; presses++) {
         render(&model, &ui, 160, 45, false, &cells);
         cells_finish(&cells);
