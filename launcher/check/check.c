@@ -106,6 +106,8 @@ static void show_verdict(void *context, const struct verdict *verdict)
 {
     struct check *check = context;
     struct hive_buffer line = {0};
+    if (stop && verdict->kind == VERDICT_SKIPPED) /* the report has one line for all of these */
+        return;
     show_progress(check, "");
     check_report_line(verdict, &line);
     bool goes_on = !stop && check->run_count > 1;
@@ -114,10 +116,13 @@ static void show_verdict(void *context, const struct verdict *verdict)
     print(check->is_json ? stderr : stdout, &line);
 }
 
-/* A lab shows in each scenario whether it saves anything. */
-static bool lacks_state(const struct check *check, const struct scenario *scenario)
+/* Returns a text that names the option without which the scenario cannot run, or NULL. A lab needs none,
+ * since it shows in each scenario whether it saves anything. */
+static const char *missing_option(const struct check *check, const struct scenario *scenario)
 {
-    return scenario->needs_state && !check->settings.keeps_state && !check->settings.is_lab;
+    if (scenario->needs_state && !check->settings.keeps_state && !check->settings.is_lab)
+        return "needs --keeps-state";
+    return scenario->needs_cas && !check->settings.protocol->has_cas ? "needs --protocol maelstrom" : NULL;
 }
 
 static bool is_chosen(const struct check *check, const struct scenario *scenario)
@@ -137,10 +142,9 @@ static int check_name(const struct check *check, const char *name, struct hive_e
         hive_buffer_format(&names, "%s%s", names.size ? ", " : "", scenario->name);
     if (!scenario->name)
         result = hive_error_set(error, -EINVAL, "no scenario '%s'; there are: %s", name, names.data);
-    else if (lacks_state(check, scenario))
-        result = hive_error_set(error, -EINVAL, "the scenario '%s' needs --keeps-state", name);
-    else if (scenario->needs_cas && !check->settings.protocol->has_cas)
-        result = hive_error_set(error, -EINVAL, "the scenario '%s' needs --protocol maelstrom", name);
+    else if (missing_option(check, scenario))
+        result =
+            hive_error_set(error, -EINVAL, "the scenario '%s' %s", name, missing_option(check, scenario));
     hive_buffer_finish(&names);
     return result;
 }
@@ -175,10 +179,10 @@ static void plan_run(const struct check *check, const struct scenario *scenario,
                          ? hive_format("%s/%s-%" PRId64, check->directory, scenario->name, repetition + 1)
                          : hive_format("%s/%s", check->directory, scenario->name);
     run->repeat = repeat_command(check, run);
-    if (lacks_state(check, scenario))
-        verdict_skip(&run->verdict, scenario, run->settings.seed, "needs --keeps-state");
-    else if (scenario->needs_cas && !check->settings.protocol->has_cas)
-        verdict_skip(&run->verdict, scenario, run->settings.seed, "needs --protocol maelstrom");
+    if (missing_option(check, scenario))
+        verdict_skip(&run->verdict, scenario, run->settings.seed, missing_option(check, scenario));
+    else if (scenario->lab == LAB_SKIPS && check->settings.is_lab)
+        verdict_skip(&run->verdict, scenario, run->settings.seed, "a lab does not answer clients itself");
 }
 
 static int run_scenarios(struct check *check, struct hive_error *error)
@@ -306,6 +310,7 @@ int check_run(const struct hive_command *command, int argc, char **argv)
     struct check check = {.settings = {.seed = (int64_t)hive_random_below(1000000),
                                        .timeout_ms = TIMEOUT_DEFAULT_MS,
                                        .stop = &stop},
+                          .report = {.ending = "interrupted"},
                           .first_id = 1,
                           .repeat = 1};
     struct hive_strings arguments = {0};

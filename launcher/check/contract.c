@@ -34,6 +34,7 @@ static void breach(struct trial *trial, const struct rule *clause, bool is_stall
     if (!is_stall)
         trial_draw(trial, STEP_WRONG, replicas, 0, "%s: WRONG", trial_names(replicas).text);
     trial->contract.breached = clause;
+    trial->contract.breached_us = trial_now_us(trial);
     trial->contract.is_stall = is_stall;
 }
 
@@ -96,6 +97,7 @@ void contract_on_status(void *context, int from, const cJSON *status)
         hive_json_int(status, "id", contract->accepted_id, INT32_MAX, &contract->accepted_id, NULL);
     contract->has_saved |= strcmp(event, "saved") == 0;
     contract->ignores_snapshots |= strcmp(event, "no-snapshot") == 0;
+    trial_expect(trial, strcmp(event, "expired") != 0, "a call failed before its late reply arrived");
     if (hive_json_has(status, "role"))
         compare_leaders(trial, from);
     if (strcmp(event, "applied") == 0)
@@ -120,6 +122,17 @@ void contract_finish(struct contract *contract)
     free(contract->waits);
 }
 
+/* ---- orders for the adapter ---- */
+
+void contract_order(struct trial *trial, unsigned replicas, const char *order, const char *reply)
+{
+    char *json = hive_format("{\"body\":{\"type\":\"hive_status\",\"order\":\"%s\"},\"late\":%s}", order,
+                             reply ? reply : "null");
+    for (; replicas && trial->settings->is_lab; replicas &= replicas - 1)
+        network_inject(trial->network, FIRST_OF(replicas), FIRST_OF(replicas), json, strlen(json));
+    free(json);
+}
+
 /* ---- progress ---- */
 
 unsigned contract_lagging(const struct trial *trial, uint64_t index)
@@ -140,14 +153,18 @@ void contract_await_start(struct trial *trial, uint64_t number)
                     trial->settings->timeout_ms);
 }
 
-static bool all_follow(const struct trial *trial, int leader, uint64_t term)
+/* Returns true if all peers report the term, and one of them leads. The last reply does not show which one,
+ * since a former leader may acknowledge an old put late. */
+static bool all_follow(const struct trial *trial, uint64_t term)
 {
+    bool has_leader = false;
     for (unsigned rest = trial->alive; rest; rest &= rest - 1) {
         struct network_replica replica = network_replica(trial->network, FIRST_OF(rest));
-        if (replica.term != term || (replica.role == HIVE_RAFT_LEADER) != (FIRST_OF(rest) == leader))
+        if (replica.term != term)
             return false;
+        has_leader |= replica.role == HIVE_RAFT_LEADER;
     }
-    return true;
+    return has_leader;
 }
 
 /* The index of the last put, or a later one that its leader has applied. */
@@ -177,8 +194,7 @@ void contract_require_agreement(struct trial *trial, int64_t quiet_ms)
             index = last_index(trial);
             put_ms = trial->clock_ms;
         }
-        bool has_agreed =
-            !contract_lagging(trial, index) && all_follow(trial, trial->requests[trial->last_put].from, term);
+        bool has_agreed = !contract_lagging(trial, index) && all_follow(trial, term);
         if (has_agreed && trial->clock_ms >= put_ms + quiet_ms)
             return;
     }

@@ -29,6 +29,7 @@ struct contract {
     /* The clause that has ended the trial, or NULL; and it requires progress, not safety. */
     const struct rule *breached;
     bool is_stall;
+    int64_t breached_us;
     /* The operations that show it, and where the goroutines wait. */
     uint64_t ops[2];
     size_t op_count;
@@ -40,6 +41,13 @@ extern const struct rule clause_of_leaders, clause_of_agreement;
 /* For network_config; the context is the trial. */
 void contract_on_status(void *context, int from, const cJSON *status);
 void contract_finish(struct contract *contract);
+
+/* Sends an order to the adapters of these replicas, if the program is a lab:
+ * - "fail-calls": all open calls return false now.
+ * - "await-late": the call that the message `reply` answers keeps waiting. If that call fails all the same,
+ *   the situation of the scenario has not arisen. For the other orders, `reply` is NULL.
+ * - "no-snapshots": the adapter does not call Snapshot, until the replica restarts. */
+void contract_order(struct trial *trial, unsigned replicas, const char *order, const char *reply);
 
 /* The replicas that are alive, and have not applied `index`. */
 unsigned contract_lagging(const struct trial *trial, uint64_t index);

@@ -79,20 +79,24 @@ static const struct verdict *cause_of(const struct check_report *report, const s
     return first;
 }
 
-enum coverage { RULE_NO_FAULT, RULE_SUSPECTED, RULE_NOT_TESTED, COVERAGES };
-static const char *const coverage_texts[] = {"no fault seen", "test failed", "not tested"};
-static const char *const coverage_codes[] = {"exercised", "suspected", "not_tested"};
+/* A rule is suspected if a failure may have to do with it. The text leaves such a rule out, because nothing
+ * that was seen speaks for or against it. */
+enum coverage { RULE_NO_FAULT, RULE_CONTRADICTED, RULE_NOT_TESTED, RULE_SUSPECTED, COVERAGES };
+static const char *const coverage_texts[] = {"no fault seen", "contradicted", "not tested"};
+static const char *const coverage_codes[] = {"exercised", "suspected", "not_tested", "suspected"};
 
 /* No fault was seen if each of its scenarios has passed, and none of their runs has failed for any reason. */
 static enum coverage coverage_of(const struct check_report *report, const struct rule *rule)
 {
+    for (size_t i = 0; i < report->count; i++)
+        if (report->verdicts[i].rule == rule)
+            return RULE_CONTRADICTED;
     for (size_t i = 0; i < report->count; i++) {
         const struct verdict *verdict = &report->verdicts[i];
         const struct scenario *scenario = verdict->scenario;
         const struct rule *rule_of_rivals = scenario->needs_state ? &rule_of_stored_votes : &rule_of_votes;
         bool has_stalled = verdict->seen && !verdict->rule && verdict->acknowledged;
-        if (verdict->rule == rule || verdict->tested_rule == rule ||
-            (has_stalled && rule == &rule_of_elections) ||
+        if (verdict->tested_rule == rule || (has_stalled && rule == &rule_of_elections) ||
             (verdict->warnings[WARNING_LEADERS] && rule == rule_of_rivals))
             return RULE_SUSPECTED;
     }
@@ -137,18 +141,12 @@ static void describe_part(struct hive_buffer *text, const char *label, const cha
     }
 }
 
-/* The rule under test, or else the one that is contradicted. */
-static struct rule subject_of(const struct verdict *verdict)
-{
-    const struct rule *rule = verdict->tested_rule ? verdict->tested_rule : verdict->rule;
-    return rule ? *rule : (struct rule){0};
-}
-
-static void describe_rule(struct hive_buffer *text, const char *label, const struct rule *rule)
+static void describe_rule(struct hive_buffer *text, const struct rule *rule)
 {
     if (rule && rule->section) {
         char *lines = hive_format("Section %s of the Raft paper: %s", rule->section, rule->text);
-        describe_part(text, label, lines, RULE_COLUMNS);
+        describe_part(text, "rule", lines, RULE_COLUMNS);
+        hive_buffer_format(text, "  %-10slauncher lesson %s\n", "lesson", rule->lesson);
         free(lines);
     } else if (rule) {
         describe_part(text, "contract", rule->text, RULE_COLUMNS);
@@ -182,10 +180,7 @@ static bool explain(const struct check_report *report, const struct verdict *ver
     describe_part(text, "message", verdict->quote, SIZE_MAX);
     describe_part(text, "seen", verdict->seen, SIZE_MAX);
     describe_start(text, "waiting", verdict->waits, &omitted);
-    describe_rule(text, "rule", verdict->rule);
-    describe_rule(text, "tests", verdict->tested_rule);
-    if (subject_of(verdict).lesson)
-        hive_buffer_format(text, "  %-10slauncher lesson %s\n", "lesson", subject_of(verdict).lesson);
+    describe_rule(text, verdict->rule);
     describe_part(text, "next", verdict->next, RULE_COLUMNS);
     for (size_t i = 0; i < verdict->hints.count; i++)
         if (strcmp(verdict->hints.items[i], heading) != 0)
@@ -264,14 +259,14 @@ static void describe_rules(const struct check_report *report, struct hive_buffer
     int counts[COVERAGES] = {0};
     for (const struct rule *const *rule = rules; *rule; rule++)
         counts[coverage_of(report, *rule)]++;
-    int tested = counts[RULE_NO_FAULT] + counts[RULE_SUSPECTED];
+    int tested = counts[RULE_NO_FAULT] + counts[RULE_CONTRADICTED];
     if (!tested)
         return;
     hive_buffer_append_text(text, "\nrules, with their sections of the Raft paper\n");
-    for (enum coverage coverage = 0; coverage < COVERAGES; coverage++) {
+    for (enum coverage coverage = 0; coverage <= RULE_NOT_TESTED; coverage++) {
         const char *label = coverage_texts[coverage];
         if (coverage == RULE_NOT_TESTED && counts[coverage] > tested) {
-            hive_buffer_format(text, "  %-14s the other %d\n", label, counts[coverage]);
+            hive_buffer_format(text, "  %-14s %d rules\n", label, counts[coverage]);
             break;
         }
         for (const struct rule *const *rule = rules; *rule; rule++) {
@@ -294,6 +289,8 @@ static void describe_warnings(const struct check_report *report, struct hive_buf
 
 void check_report_text(const struct check_report *report, struct hive_buffer *text)
 {
+    if (!report->is_finished)
+        hive_buffer_format(text, "%-16s %-11s %7s%s\n", "the rest", "skipped", "", report->ending);
     describe_rules(report, text);
     describe_warnings(report, text);
     for (size_t i = report->count; i-- > 0;) {
@@ -360,9 +357,12 @@ static void add_failure(struct hive_buffer *json, const struct verdict *verdict)
         hive_json_append_string(json, verdict->hints.items[i], strlen(verdict->hints.items[i]));
     }
     hive_buffer_append_text(json, "]");
-    /* Scripts expect strings, except for a crash, a slip or a silent replica. */
-    const struct rule rule = subject_of(verdict);
-    const char *none = rule.text || (verdict->seen && !verdict->is_slip) ? "" : NULL;
+    /* Scripts give marks by the rule under test. They expect strings, except for a crash, a slip or a silent
+     * replica. */
+    const struct rule *subject = verdict->tested_rule ? verdict->tested_rule : verdict->rule;
+    const struct rule rule = subject ? *subject : (struct rule){0};
+    const char *none =
+        !verdict->is_slip && (rule.text || verdict->seen || verdict->kind == VERDICT_BROKEN) ? "" : NULL;
     add_string(json, "rule", rule.text ? rule.text : none);
     add_string(json, "section", rule.section ? rule.section : none);
     add_string(json, "lesson", rule.lesson ? rule.lesson : none);

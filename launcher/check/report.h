@@ -14,6 +14,8 @@ struct check_report {
     char *warnings[WARNING_KINDS];
     /* All scenarios have run to their end. */
     bool is_finished;
+    /* Why the remaining scenarios are skipped if the check does not finish. */
+    const char *ending;
     /* "Not tested" changes the exit status; each scenario runs several times; the terminal has UTF-8. */
     bool is_strict, is_repeated, has_unicode;
     /* Of the terminal; 0: the output goes elsewhere. */

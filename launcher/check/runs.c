@@ -28,8 +28,6 @@ struct plan {
     int64_t jobs, running, started_ms;
     /* Runs before this one are in the report. */
     size_t reported;
-    /* Why the check ends early, unless it was interrupted; or NULL. */
-    const char *ending;
     int result;
     struct hive_error *error;
 };
@@ -37,15 +35,14 @@ struct plan {
 static void end_early(struct plan *plan, const char *reason)
 {
     if (atomic_compare_exchange_strong(plan->runs->stop, &(int){0}, STOP_HERE))
-        plan->ending = reason;
+        plan->runs->report->ending = reason;
 }
 
 static void skip(struct plan *plan, size_t index)
 {
     struct run *run = &plan->runs->items[index];
     verdict_finish(&run->verdict);
-    verdict_skip(&run->verdict, run->scenario, run->settings.seed,
-                 plan->ending ? plan->ending : "interrupted");
+    verdict_skip(&run->verdict, run->scenario, run->settings.seed, plan->runs->report->ending);
     plan->slots[index].phase = DONE;
     plan->runs->report->is_finished = false;
 }
@@ -228,7 +225,7 @@ int runs_perform(const struct runs *runs, struct hive_error *error)
     runs->report->is_finished = true;
     while (plan.result ? plan.running > 0 : plan.reported < runs->count) {
         if (plan.result)
-            end_early(&plan, NULL);
+            end_early(&plan, "a trial could not be set up");
         if (!*runs->stop)
             start_next(&plan);
         for (size_t i = plan.reported; i < runs->count; i++)

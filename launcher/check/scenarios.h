@@ -11,6 +11,9 @@ struct scenario {
     /* The rule that it was made to test, and another one that it exercises, or NULL. */
     const struct rule *rule, *other_rule;
     bool needs_state, needs_cas;
+    /* LAB_SKIPS: it tests how requests are answered, which a lab leaves to the adapter. LAB_WHOLE_LOG: the
+     * adapter takes no snapshots, because one would replace the very entries that a bug damages. */
+    enum { LAB_RUNS, LAB_SKIPS, LAB_WHOLE_LOG } lab;
     /* A reply of a wrong form fails it. The others go on, so that one slip does not hide their results. */
     bool judges_types;
 };

@@ -9,7 +9,6 @@
 #define LAB_BACKLOG     120 /* its adapter needs more than 100 entries to see whether snapshots remove them */
 #define SNAPSHOT_ROUNDS 3
 #define LAB_FLOODS      4
-#define LAB_CALL_MS     7000 /* longPatience in share/lab/rpc.go */
 
 void script_isolated_write(struct trial *trial)
 {
@@ -63,44 +62,73 @@ void script_repaired_voter(struct trial *trial)
     move_challenge(trial, candidate, (stale & ~ONLY(candidate)) | ONLY(old));
 }
 
-void script_deposed_append(struct trial *trial)
+static void fail_calls(struct trial *trial, int replica)
+{
+    trial_step(trial, "the open calls of r%d return false", replica + 1);
+    contract_order(trial, ONLY(replica), "fail-calls", NULL);
+}
+
+/* Replaces a leader that has an entry of its own, and kills its successor. Then the old leader's append
+ * arrives late, or else its lost calls fail. A lab's leader has the new term and its old log by then, so it
+ * overwrites the successor's put if it sends another append without testing its role. */
+static void depose(struct trial *trial, bool fails_calls)
 {
     int old = move_settle(trial, ALL);
     unsigned majority = move_cut_off(trial, ONLY(old));
     traffic_capture(trial, ONLY(old), CAPTURE_LONGEST);
+    traffic_capture(trial, majority, CAPTURE_ELECTION);
     uint64_t put = move_strand(trial, old, 0, 1);
     trial_expect(trial, clients_await_spread(trial, old, put), "the old leader sent no entry");
     traffic_keep(trial, ONLY(old));
     move_put_and_kill_leader(trial, majority);
-    move_deliver_late(trial, ONLY(old), ALL, "an append");
+    if (trial->settings->is_lab) { /* this deposes the old leader, and answers none of its calls */
+        traffic_keep(trial, ONLY(trial->leader));
+        move_deliver_late(trial, ONLY(trial->leader), ONLY(old), "a vote request");
+        TRIAL_AWAIT(trial, network_replica(trial->network, old).role != HIVE_RAFT_LEADER, SETTLE_MS);
+    }
+    if (fails_calls)
+        fail_calls(trial, old);
+    else
+        move_deliver_late(trial, ONLY(old), ALL, "an append");
     campaign_introduce(trial, old, majority & trial->alive);
     clients_try(trial, GET, 1, ONLY(old), trial_patience_ms(CHANCE_MS));
 }
 
-/* Other scenarios end before a lost Call of the lab fails, or replace its leader. */
-static void fail_calls(struct trial *trial)
+void script_deposed_append(struct trial *trial)
+{
+    depose(trial, false);
+    if (trial->settings->is_lab) {
+        move_heal(trial);
+        depose(trial, true);
+    }
+}
+
+/* Cuts the links from the followers to the leader, sends it a put, and keeps a reply of each follower. */
+static void hold_replies(struct trial *trial, int leader, unsigned followers)
+{
+    trial_step(trial, "replies to r%d are held back", leader + 1);
+    trial_set_links(trial, followers, followers);
+    traffic_capture(trial, followers, CAPTURE_LAST);
+    clients_send(trial, PUT, 0, leader, 0); /* heartbeats may get no replies */
+    TRIAL_AWAIT(trial, traffic_has_captured(trial, followers, ONLY(leader)), trial_timer_ms(trial));
+    trial_expect(trial, traffic_has_captured(trial, followers, ONLY(leader)), "a follower did not reply");
+    traffic_keep(trial, followers);
+}
+
+/* A call of a lab's leader to each follower fails while that leader stays in office. */
+static void lose_replies(struct trial *trial)
 {
     int leader = move_settle(trial, ALL);
-    unsigned followers = ALL & ~ONLY(leader), half = move_followers(trial, ALL, REPLICAS - MAJORITY);
-    trial_step(trial, "some replies to r%d are lost", leader + 1);
-    for (int i = 0; i < 2; i++, half = followers & ~half) { /* a leader without a majority may step down */
-        trial_set_links(trial, half, followers);
-        traffic_capture(trial, half, CAPTURE_LAST);
-        clients_require(trial, PUT, 2, ALL);
-        TRIAL_AWAIT(trial, traffic_has_captured(trial, half, ONLY(leader)), trial_timer_ms(trial));
-        traffic_capture(trial, half, CAPTURE_NONE);
-        trial_set_links(trial, half, ALL);
-        trial_wait(trial, SETTLE_MS);
-    }
-    trial_wait(trial, LAB_CALL_MS);
-    trial_step(trial, "its calls have returned false");
+    hold_replies(trial, leader, ALL & ~ONLY(leader));
+    trial_connect(trial, ALL);
+    fail_calls(trial, leader);
     contract_require_agreement(trial, 0);
 }
 
 void script_duplicates(struct trial *trial)
 {
     if (trial->settings->is_lab)
-        fail_calls(trial);
+        lose_replies(trial);
     int leader = move_settle(trial, ALL), follower = move_follower(trial, 1);
     move_duplicate(trial, ALL);
     move_cut_off(trial, ONLY(leader) | ONLY(follower));
@@ -148,14 +176,8 @@ void script_slow_replies(struct trial *trial)
 {
     int old = move_settle(trial, ALL);
     unsigned followers = ALL & ~ONLY(old);
-    trial_step(trial, "replies to r%d are held back", old + 1);
-    trial_set_links(trial, followers, followers);
-    traffic_capture(trial, followers, CAPTURE_LAST);
-    clients_send(trial, PUT, 0, old, 0); /* heartbeats may get no replies */
-    TRIAL_AWAIT(trial, traffic_has_captured(trial, followers, ONLY(old)), trial_timer_ms(trial));
-    trial_expect(trial, traffic_has_captured(trial, followers, ONLY(old)), "a follower did not reply");
+    hold_replies(trial, old, followers);
     trial_expect(trial, !(trial->traffic.broadcasters & followers), "there was an unplanned election");
-    traffic_keep(trial, followers);
     move_cut_off(trial, ONLY(old));
     uint64_t put = move_strand(trial, old, 0, 1);
     trial->requests[put].rule = &rule_of_slow_replies;
@@ -178,6 +200,8 @@ void script_late_replies(struct trial *trial)
     trial_wait(trial, trial_patience_ms(SETTLE_MS));
     trial_expect(trial, traffic_has_captured(trial, ONLY(follower), ONLY(old)), "the follower did not reply");
     traffic_keep(trial, ONLY(follower));
+    if (trial->settings->is_lab) /* a call returns once, so a copy of a reply would have no effect */
+        hold_replies(trial, old, ONLY(follower));
     trial_kill(trial, ONLY(follower));
     move_settle(trial, majority);
     if (!move_elect(trial, old, majority))
@@ -320,5 +344,7 @@ void script_restarted_log(struct trial *trial)
     clients_require(trial, PUT, 2, majority);
     trial_kill(trial, ONLY(old));
     trial_start(trial, ONLY(old));
+    /* A faulty program may apply its log in a thread, which needs time before the log is repaired. */
+    trial_wait(trial, trial_patience_ms(SETTLE_MS));
     move_read_through(trial, old);
 }

@@ -1,6 +1,7 @@
 /* Names of messages are used if they are recognized. Who sends what to whom works for all programs. */
 #include "check/traffic.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "check/trial.h"
@@ -141,6 +142,8 @@ void traffic_keep(struct trial *trial, unsigned replicas)
             hive_buffer_finish(&sender->kept[to].data);
             sender->kept[to] = sender->captured[to];
             sender->captured[to] = (struct captured){0};
+            if (sender->kept[to].data.size && sender->kept[to].is_lost && is_reply(&sender->kept[to].clue))
+                contract_order(trial, ONLY(to), "await-late", sender->kept[to].data.data);
         }
     }
 }
@@ -196,6 +199,20 @@ static int64_t *counter_of(struct tally *tally, const struct clue *clue)
     default:
         return clue_is_append(clue) ? &tally->appends : &tally->others;
     }
+}
+
+/* Counts a message that got through, and keeps an example of a rejected append. */
+static void add_to_tally(struct tally *tally, const struct transit *transit)
+{
+    const struct clue *clue = &transit->clue, *append = &tally->last_appends[transit->to][transit->from];
+    int64_t *counter = counter_of(tally, clue);
+    ++*counter;
+    if (counter == &tally->appends)
+        tally->last_appends[transit->from][transit->to] = *clue;
+    if (counter == &tally->rejected && clue_is_append(append))
+        snprintf(tally->rejection, sizeof tally->rejection, "r%d>r%d %s%s\nr%d>r%d %s%s", transit->to + 1,
+                 transit->from + 1, append->type, append->numbers, transit->from + 1, transit->to + 1,
+                 clue->type, clue->numbers);
 }
 
 static void count_sent(struct traffic *traffic, const struct transit *transit)
@@ -261,7 +278,7 @@ void traffic_on_sent(void *context, const struct transit *transit, bool is_lost)
     if (is_lost)
         return;
     follow_repair(traffic, transit, sighting.oldest_put);
-    ++*counter_of(&traffic->tally, &transit->clue);
+    add_to_tally(&traffic->tally, transit);
     traffic->messages++;
     if (receiver->partner != transit->from)
         receiver->partner_changed = traffic->messages;

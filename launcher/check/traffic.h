@@ -68,6 +68,10 @@ struct sender {
 /* Messages that got through. */
 struct tally {
     int64_t vote_requests, votes, refused_votes, appends, accepted, rejected, others, requests, replies;
+    /* By sender and receiver: the last append. */
+    struct clue last_appends[REPLICAS][REPLICAS];
+    /* Two lines with the last rejection and the append that its sender got before it; or empty. */
+    char rejection[2 * (CLUE_TYPE_BYTES + CLUE_NUMBERS_BYTES + sizeof "r1>r2 ")];
 };
 
 #define REPAIR_PLACES 4096

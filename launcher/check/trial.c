@@ -103,39 +103,23 @@ void trial_give_up(struct trial *trial, int culprit, const char *format, ...)
     trial->culprit = culprit;
 }
 
-static void add_step(struct trial *trial, struct trial_step step, const char *format, va_list arguments)
-    __attribute__((format(printf, 3, 0)));
-
-static void add_step(struct trial *trial, struct trial_step step, const char *format, va_list arguments)
-{
-    /* A program whose leaders keep changing must leave room for the faults. */
-    size_t room = step.kind == STEP_LEADER ? TRIAL_STEPS / 2 : TRIAL_STEPS;
-    if (trial_is_over(trial) || trial->step_count >= room)
-        return;
-    vsnprintf(step.text, sizeof step.text, format, arguments);
-    step.at_us = trial_now_us(trial);
-    trial->steps[trial->step_count++] = step;
-    if (step.kind != STEP_LEADER)
-        network_note(trial->network, step.text);
-    trial->settings->progress(trial->settings->context, step.text);
-}
-
-void trial_step(struct trial *trial, const char *format, ...)
-{
-    va_list arguments;
-    va_start(arguments, format);
-    add_step(trial, (struct trial_step){0}, format, arguments);
-    va_end(arguments);
-}
-
 void trial_draw(struct trial *trial, enum step_kind kind, unsigned replicas, unsigned receivers,
                 const char *format, ...)
 {
+    /* A program whose leaders keep changing must leave room for the faults. */
+    size_t room = kind == STEP_LEADER ? TRIAL_STEPS / 2 : TRIAL_STEPS;
+    if (trial_is_over(trial) || trial->step_count >= room)
+        return;
+    struct trial_step *step = &trial->steps[trial->step_count++];
+    *step =
+        (struct trial_step){trial_now_us(trial), .kind = kind, .replicas = replicas, .receivers = receivers};
     va_list arguments;
     va_start(arguments, format);
-    add_step(trial, (struct trial_step){.kind = kind, .replicas = replicas, .receivers = receivers}, format,
-             arguments);
+    vsnprintf(step->text, sizeof step->text, format, arguments);
     va_end(arguments);
+    if (kind != STEP_LEADER)
+        network_note(trial->network, step->text);
+    trial->settings->progress(trial->settings->context, step->text);
 }
 
 bool trial_expect(struct trial *trial, bool is_seen, const char *otherwise)

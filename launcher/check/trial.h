@@ -166,9 +166,10 @@ bool trial_is_over(const struct trial *trial);
 void trial_give_up(struct trial *trial, int culprit, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 /* Records what the scenario does. */
-void trial_step(struct trial *trial, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void trial_draw(struct trial *trial, enum step_kind kind, unsigned replicas, unsigned receivers,
                 const char *format, ...) __attribute__((format(printf, 5, 6)));
+/* Records a step that the diagram shows as text only. */
+#define trial_step(trial, ...) trial_draw(trial, STEP_OTHER, 0, 0, __VA_ARGS__)
 /* Evidence that the situation arose. Without it, the scenario cannot pass. Returns `is_seen`. */
 bool trial_expect(struct trial *trial, bool is_seen, const char *otherwise);
 /* The replica was seen to lead. */

@@ -102,6 +102,13 @@ static void check_puts(struct verdict *verdict, struct trial *trial)
     }
 }
 
+/* Returns the rule that the scenario was made for. A lab has no code for reads, so it gets NULL for that. */
+static const struct rule *rule_under_test(const struct verdict *verdict, const struct trial *trial)
+{
+    const struct rule *rule = verdict->scenario->rule;
+    return trial->settings->is_lab && rule == &rule_of_reads ? NULL : rule;
+}
+
 static void check_key(struct verdict *verdict, const struct trial *trial, unsigned key)
 {
     struct contradiction found = contradiction_find(&trial->history, key);
@@ -119,15 +126,7 @@ static void check_key(struct verdict *verdict, const struct trial *trial, unsign
     char *reason = hive_format("not linearizable: %s returned %s",
                                trial_peers(trial, ONLY(trial->requests[found.read].from)).text, what);
     if (accuse(verdict, trial, found.ops, found.count, rule, reason, read->returned_us) && !rule)
-        verdict->tested_rule = verdict->scenario->rule;
-}
-
-static bool had_faults(const struct trial *trial)
-{
-    for (size_t i = 0; i < trial->step_count; i++)
-        if (trial->steps[i].kind == STEP_LINKS || trial->steps[i].kind == STEP_KILLED)
-            return true;
-    return false;
+        verdict->tested_rule = rule_under_test(verdict, trial);
 }
 
 static void check_contract(struct verdict *verdict, const struct trial *trial)
@@ -136,12 +135,11 @@ static void check_contract(struct verdict *verdict, const struct trial *trial)
     if (!contract->breached)
         return;
     accuse(verdict, trial, contract->ops, contract->op_count, contract->breached, hive_strdup(trial->trouble),
-           verdict->at_us);
+           contract->breached_us);
     if (contract->is_stall)
         verdict->kind = VERDICT_NO_PROGRESS;
-    bool is_of_raft = contract->breached == &clause_of_leaders || contract->breached == &clause_of_agreement;
-    if (is_of_raft && had_faults(trial))
-        verdict->tested_rule = verdict->scenario->rule;
+    if (contract->breached == &clause_of_leaders || contract->breached == &clause_of_agreement)
+        verdict->tested_rule = rule_under_test(verdict, trial);
     verdict->waits = contract->waits ? hive_strdup(contract->waits) : NULL;
 }
 
@@ -243,6 +241,8 @@ static char *describe_tally(const struct tally *tally)
     struct hive_buffer text = {0};
     describe_exchange(&text, tally->vote_requests, "requests for votes", tally->votes, tally->refused_votes);
     describe_exchange(&text, tally->appends, "appends", tally->accepted, tally->rejected);
+    if (*tally->rejection)
+        hive_buffer_format(&text, "the last rejection, and the append before it:\n%s\n", tally->rejection);
     int64_t others = tally->others + (tally->appends ? 0 : tally->accepted + tally->rejected);
     if (others)
         hive_buffer_format(&text, "%" PRId64 " messages of unknown kinds\n", others);

@@ -57,10 +57,22 @@ static enum hive_message_kind kind_of(const struct packet *packet, const struct 
     return has_entries(packet) ? HIVE_MESSAGE_ENTRIES : HIVE_MESSAGE_HEARTBEAT;
 }
 
+/* Lists the fields of the message that are numbers. A field for which there is no room is left out whole. */
+static void list_numbers(const struct packet *packet, char text[CLUE_NUMBERS_BYTES])
+{
+    for (const cJSON *field = packet->body->child; field; field = field->next) {
+        size_t used = strlen(text), room = CLUE_NUMBERS_BYTES - used;
+        if (cJSON_IsNumber(field) &&
+            snprintf(text + used, room, " %s=%.16g", field->string, field->valuedouble) >= (int)room)
+            text[used] = '\0';
+    }
+}
+
 static struct clue read_clue(const struct packet *packet, int from)
 {
     struct clue clue = {.leader = packet->reply.leader};
     snprintf(clue.type, sizeof clue.type, "%s", packet->type);
+    list_numbers(packet, clue.numbers);
     clue.is_election = matches(clue.type, PATTERNS("*vote*", "*elect*", "rv*"));
     clue.is_request =
         matches(clue.type, PATTERNS("get", "put", "read", "write", "cas", "*forward*", "*proxy*"));

@@ -6,12 +6,15 @@
 #include "hive/api.h"
 #include "replicas/protocol.h"
 
-#define CLUE_TYPE_BYTES 48
+#define CLUE_TYPE_BYTES    48
+#define CLUE_NUMBERS_BYTES 160
 
 /* What one message between replicas seems to be. */
 struct clue {
     enum hive_message_kind kind;
     char type[CLUE_TYPE_BYTES];
+    /* Its numbers under their own names, each after a space, as in " term=3 prev_index=5". */
+    char numbers[CLUE_NUMBERS_BYTES];
     bool is_election, is_request;
     /* Of the sender; 0: unknown. */
     uint64_t term;

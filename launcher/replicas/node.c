@@ -7,7 +7,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "hive/clock.h"
 #include "hive/cluster_file.h"
 #include "hive/random.h"
 #include "replicas/command.h"

@@ -1,5 +1,4 @@
 /* What is known about the replicas, in the documents that queens have for it. */
-#include <inttypes.h>
 #include <string.h>
 
 #include "hive/clock.h"

@@ -5,6 +5,7 @@ set -eu
 adapter=$(cd "$(dirname "$0")" && pwd -P)
 program=$2
 sources="main rpc disk contract watchdog"
+persister_lines='^type Persister struct|^func \([^)]*[ *]Persister\)'
 
 fail() {
     echo "launcher: $*" >&2
@@ -46,24 +47,32 @@ replace() { # replace PATH [FILE]: without a file, the path does not exist
     printf '%s\n' "$1" "${2:+$adapter/$2}" | sed 's/["\\]/\\&/g; s/.*/"&"/' | paste -s -d :
 }
 
+# leave_out reads paths. It removes these files from the build and lists them for the user, unless they are tests
+# or hold the persister that the build keeps.
+leave_out() {
+    while read -r file; do
+        if [ "${file%_test.go}" = "$file" ] && ! { $keeps_persister && grep -qE "$persister_lines" "$file"; }; then
+            replace "$file"
+            echo "${file#"$src"/}" >>"$adapter/unused"
+        fi
+    done
+}
+
 # The lab's tester may need modules that were never downloaded.
 without_tester() {
-    for file in "$src"/labrpc/*.go "$src"/tester1/*.go; do
-        [ ! -f "$file" ] || replace "$file"
-    done
-    grep -lE '^type (Persister|rfsrv) struct|^[^/]*(\*testing\.T\b|tester\.(Tgid|TesterClnt|Config)\b)' "$package"/*.go |
-        while read -r file; do
-            replace "$file"
-        done
+    grep -ls '^package ' "$src"/labrpc/*.go "$src"/tester1/*.go | leave_out
+    grep -lE '^type (Persister|rfsrv) struct|^[^/]*(\*testing\.T\b|tester\.(Tgid|TesterClnt|Config)\b)' "$package"/*.go | leave_out
     echo 'package labrpc; type ClientEnd struct{ _ int }' >"$adapter/end.lab"
     replace "$src/labrpc/hive_end.go" end.lab
-    if grep -q '^type Persister struct' "$package"/*.go; then
+    replace "$src/tester1/hive_annotations.go" annotations.go
+    if $keeps_persister; then
+        return
+    elif grep -q '^type Persister struct' "$package"/*.go; then
         name=$(grep -h -m 1 '^package ' "$(grep -l '^func Make(' "$package"/*.go | head -n 1)")
         { echo "$name" && sed 1d "$adapter/persister.go"; } >"$adapter/persister.lab"
         replace "$package/hive_persister.go" persister.lab
     else
         replace "$src/tester1/hive_persister.go" persister.go
-        replace "$src/tester1/hive_annotations.go" annotations.go
     fi
 }
 
@@ -88,21 +97,31 @@ overlay() {
     "$1"
 }
 
+# build LAYOUT succeeds if the program compiles with that overlay, and has the lab's interface. Anything else that
+# happens in the solution's init is for the check to report.
 build() {
+    : >"$adapter/unused"
     printf '{"Replace": {%s}}\n' "$(overlay "$1" | paste -s -d , -)" >"$adapter/overlay.json"
-    go build -buildvcs=false -ldflags=-w -overlay "$adapter/overlay.json" -o "$program" ../hive-adapter 2>"$adapter/$1.errors"
+    go build -buildvcs=false -ldflags=-w -overlay "$adapter/overlay.json" -o "$program" ../hive-adapter 2>"$adapter/$1.errors" &&
+        { (cd "$adapter" && timeout 10 "$program" --fits </dev/null 2>fits.errors) || [ $? != 3 ]; }
 }
 
-if ! (export GOWORK=off CGO_ENABLED=0 && { build without_modules || build without_tester; }) && ! build whole; then
-    # The errors are those of `go build`, unless that would download something first.
-    if go list -deps >/dev/null 2>&1; then
+build_without_tester() (
+    export GOWORK=off CGO_ENABLED=0
+    keeps_persister=$1
+    build without_modules || build without_tester
+)
+
+# The adapter's persister is the last resort, because a solution may rely on changes to its own.
+if ! build_without_tester true && ! build whole && ! build_without_tester false; then
+    if [ -s "$adapter/fits.errors" ]; then
+        cat "$adapter/fits.errors" >&2
+    elif go list -deps >/dev/null 2>&1; then
+        # The errors are those of `go build`, unless that would download something first.
         go build -o /dev/null && cat "$adapter/whole.errors" >&2
     else
         cat "$adapter/without_modules.errors" >&2
     fi
     exit 1
 fi
-
-# Anything else that happens in the solution's init is for the check to report.
-cd "$adapter"
-timeout 10 "$program" --fits </dev/null 2>fits.errors || [ $? != 3 ] || { cat fits.errors >&2 && exit 1; }
+[ ! -s "$adapter/unused" ] || echo "not used, since the adapter takes their place: $(paste -s -d ' ' "$adapter/unused")" >&2

@@ -71,6 +71,8 @@ func checkInterface() {
 	}
 	canSave := has(maker.In(2), (*saver)(nil)) || has(maker.In(2), (*oldSaver)(nil))
 	require(canSave && has(maker.In(2), (*labPersister)(nil)), "a Persister with ReadRaftState, ReadSnapshot and Save")
+	defer func() { require(recover() == nil, "a Persister that is ready for use when it is zeroed") }()
+	load(reflect.New(maker.In(2).Elem()).Interface().(labPersister))
 }
 
 // checkFields reports the fields that gob leaves out. That is no failure by itself, as in the lab.

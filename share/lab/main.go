@@ -296,6 +296,18 @@ func start(nodes []string) {
 	}()
 }
 
+// obey carries out an order of a scenario. launcher/check/contract.h describes the orders.
+func obey(order string, message Message) {
+	switch order {
+	case "fail-calls":
+		failCalls()
+	case "await-late":
+		awaitLate(message.Late.Call)
+	case "no-snapshots": // comes before the first request
+		*noSnapshots = true
+	}
+}
+
 func main() {
 	flag.Parse()
 	if *onlyFits {
@@ -317,13 +329,17 @@ func main() {
 			continue
 		}
 		var body struct {
-			Type                 string
+			Type, Order          string
 			ID                   int64    `json:"msg_id"`
 			Node                 string   `json:"node_id"`
 			Nodes                []string `json:"node_ids"`
 			Key, Value, From, To json.RawMessage
 		}
 		check(json.Unmarshal(message.Body, &body))
+		if body.Order != "" {
+			obey(body.Order, message)
+			continue
+		}
 		if body.Type == "init" {
 			self = body.Node
 			start(body.Nodes)

@@ -2,7 +2,8 @@ package tester
 
 import "sync"
 
-// Persister has the methods of all years of the lab, and the fields that solutions reach for.
+// Persister is used only if the lab does not build with its own. It has the methods of all years of the lab, and
+// the fields that solutions reach for.
 type Persister struct {
 	mu                  sync.Mutex
 	raftstate, snapshot []byte

@@ -17,10 +17,12 @@ import (
 )
 
 // A call without a reply fails after `patience` if its caller may be waiting to send the next one. Otherwise
-// it waits as long as the lab's network may let it, so that late replies arrive.
+// it waits as long as the lab's network may let it. That network may fail a lost call at any earlier moment, and
+// may delay a reply, so a scenario can choose: see failCalls and awaitLate.
 const (
 	patience     = time.Second
 	longPatience = 7 * time.Second
+	latePatience = 20 * time.Second // for a reply that a scenario holds back during several elections
 )
 
 const shownEntries = 3
@@ -33,11 +35,18 @@ type Message struct {
 	Method string          `json:"method,omitempty"`
 	Call   int64           `json:"call,omitempty"`
 	Gob    []byte          `json:"gob,omitempty"`
+	Late   *Message        `json:"late,omitempty"` // a reply that the launcher holds back
 }
 
 type link struct {
 	node     string
 	lastCall int64
+}
+
+// pendingCall is a call that has not returned. It fails if `replies` is closed.
+type pendingCall struct {
+	replies chan []byte
+	isLate  bool // the scenario needs its reply to arrive; under callLock
 }
 
 var (
@@ -47,7 +56,7 @@ var (
 	sendLock sync.Mutex
 
 	callLock sync.Mutex
-	calls    = map[int64]chan []byte{}
+	calls    = map[int64]*pendingCall{}
 	lastCall = time.Now().UnixNano() // replies from before a restart match no call
 )
 
@@ -113,35 +122,46 @@ func decode(data []byte, value interface{}) {
 
 func (end *link) call(serviceMethod string, args interface{}, reply interface{}) bool {
 	method := serviceMethod[strings.LastIndex(serviceMethod, ".")+1:]
-	data, replies := encode(args), make(chan []byte, 1)
+	data, pending := encode(args), &pendingCall{replies: make(chan []byte, 1)}
 	callLock.Lock()
 	lastCall++
 	call := lastCall
-	calls[call], end.lastCall = replies, call
+	calls[call], end.lastCall = pending, call
 	callLock.Unlock()
 	defer func() {
 		callLock.Lock()
+		defer callLock.Unlock()
+		if calls[call] != nil && pending.isLate {
+			tell("expired", fields{})
+		}
 		delete(calls, call)
-		callLock.Unlock()
 	}()
 	observe(method, true)
 	flush()
 	send(Message{Dest: end.node, Method: method, Call: call, Gob: data}, method, args)
-	for _, wait := range []time.Duration{patience, longPatience - patience} {
+	for waited := time.Duration(0); waited < end.patienceFor(call, pending); waited += patience {
 		select {
-		case data := <-replies:
-			decode(data, reply)
-			return true
-		case <-time.After(wait):
-		}
-		callLock.Lock()
-		isLast := end.lastCall == call
-		callLock.Unlock()
-		if isLast {
-			break
+		case data, hasReply := <-pending.replies:
+			if hasReply {
+				decode(data, reply)
+			}
+			return hasReply
+		case <-time.After(patience):
 		}
 	}
 	return false
+}
+
+func (end *link) patienceFor(call int64, pending *pendingCall) time.Duration {
+	callLock.Lock()
+	defer callLock.Unlock()
+	switch {
+	case pending.isLate:
+		return latePatience
+	case end.lastCall == call:
+		return patience
+	}
+	return longPatience
 }
 
 // take passes a reply to its call, or a request to its method of the server. It does not block.
@@ -152,9 +172,30 @@ func take(message Message, server interface{}) {
 	}
 	callLock.Lock()
 	defer callLock.Unlock()
-	if replies := calls[message.Call]; replies != nil {
+	if pending := calls[message.Call]; pending != nil {
 		delete(calls, message.Call)
-		replies <- message.Gob
+		pending.replies <- message.Gob
+	}
+}
+
+// failCalls makes all calls that have no reply yet return false.
+func failCalls() {
+	callLock.Lock()
+	defer callLock.Unlock()
+	for call, pending := range calls {
+		delete(calls, call)
+		close(pending.replies)
+	}
+}
+
+// awaitLate makes a call wait for its late reply. If the call fails all the same, the launcher gets the event "expired".
+func awaitLate(call int64) {
+	callLock.Lock()
+	defer callLock.Unlock()
+	if pending := calls[call]; pending != nil {
+		pending.isLate = true
+	} else {
+		tell("expired", fields{})
 	}
 }
 

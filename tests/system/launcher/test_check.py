@@ -119,8 +119,8 @@ def test_two_leaders_are_the_heading_and_the_rule_is_not_guessed(state):
         text = run(state, "launcher", "check", "--only=two-candidates", replica("vote-twice")).stdout
         if re.search(r"\ntwo-candidates: two leaders in term \d+", text):
             break
-    assert re.search(r"\ntwo-candidates: two leaders in term .*\n  result +not linearizable.*\n  tests +Section 5.2", text, re.DOTALL), text
-    assert "\n  rule " not in text
+    assert re.search(r"\ntwo-candidates: two leaders in term .*\n  result +not linearizable", text, re.DOTALL), text
+    assert not re.search("Section|lesson|contradicted", text), text
 
 
 def test_a_failure_is_explained_with_commands_that_work(state):
@@ -188,7 +188,7 @@ def test_repeated_failures_are_explained_once(state):
     program = changed_skeleton('self.store.get(message["key"])', 'self.store.get(message["key"], 0 if message["key"] == 3 else None)')
     words = "launcher", "check", program, "--protocol=maelstrom", "--only=answers", "--repeat=2", "--seed=7"
     text = run(state, *words).stdout
-    assert text.count("WRONG") == 1 and "answers (2 of 2)" in text and "test failed    a get returns the last put" in text, text
+    assert text.count("WRONG") == 1 and "answers (2 of 2)" in text and "contradicted   a get returns the last put" in text, text
     report = json.loads(run(state, *words, "--json").stdout)
     assert [(found["seed"], found["cause"], found["section"]) for found in report["scenarios"]] == [(7, 0, "8"), (8, 0, "8")]
     assert len({found["recording"] for found in report["scenarios"]}) == 2
@@ -367,7 +367,8 @@ def test_a_crash_shows_the_end_of_the_output(state):
     suite = xml.etree.ElementTree.parse("junit.xml").find("testsuite")
     assert [case.get("name") for case in suite] == SCENARIOS and " <&" in suite.find("testcase/error").text
     assert (suite.get("errors"), suite.get("skipped")) == ("1", str(len(SCENARIOS) - 1))
-    assert re.search("restart +skipped +needs --keeps-state", result.stdout)
+    assert re.findall(r"^(.*?) +skipped +(.*)", result.stdout, re.MULTILINE) == [("the rest", "the program served no request")], result
+    assert suite.find("testcase[@name='restart']/skipped").get("message") == "needs --keeps-state"
 
 
 def test_silence_is_no_progress(state):

@@ -1,59 +1,22 @@
 """The Go lab of 6.824 and 6.5840 under `launcher check` and `launcher --replica`, with a stand-in for a solution."""
 
 import json
-import os
 import pathlib
 import re
 import subprocess
 
 import pytest
-from cluster import PATIENCE_S, ROOT, SLOWNESS, await_
+from cluster import PATIENCE_S, SLOWNESS, await_
+from labs import UNAVAILABLE, check, use_go, write_lab
 from launched import LAUNCHER
-from needs import need, path_of
 from replicas import Replicas
 from terminal import Terminal
-
-STAND_IN = pathlib.Path(ROOT, "tests/lib/lab_stand_in.go").read_text()
-APPLY_MSG = "type ApplyMsg struct { CommandValid, SnapshotValid bool; Command interface{}; CommandIndex, SnapshotIndex int; Snapshot []byte }\n"
-UNAVAILABLE = 'import _ "example.invalid/checker"\n'
-
-
-def write_lab(top, year, old="", new=""):
-    """The files that the adapter must replace or leave out cannot be compiled. Returns the folder of the package."""
-    prefix = {2018: "", 2020: "../", 2022: "6.824/", 2025: "6.5840/"}[year]
-    files = {"labrpc/labrpc.go": "package labrpc\n" + UNAVAILABLE}
-    if year > 2020:
-        files["go.mod"] = f"module {prefix[:-1]}\n\ngo 1.15\n\nrequire example.invalid/checker v1.0.0\n"
-    if year < 2025:
-        package, words = "raft", ["", "Persister", "ApplyMsg", "*Raft"]
-        files["raft/persister.go"] = "package raft\n" + UNAVAILABLE + "type Persister struct{}\n"
-        files["raft/config.go"] = "package raft\ntype config struct{ t *testing.T }\n"
-        files["raft/types.go"] = "package raft\n" + APPLY_MSG
-    else:
-        package, words = "raft1", ['; "6.5840/raftapi"; tester "6.5840/tester1"', "tester.Persister", "raftapi.ApplyMsg", "raftapi.Raft"]
-        files["raftapi/raftapi.go"] = "package raftapi\ntype Raft interface { Start(interface{}) (int, int, bool); GetState() (int, bool) }"
-        files["raftapi/types.go"] = "package raftapi\n" + APPLY_MSG
-        files["tester1/annotation.go"] = "package tester\n" + UNAVAILABLE
-        files["raft1/server.go"] = "package raft\ntype rfsrv struct{ ts *Test }\n"
-    assert old in STAND_IN
-    source = STAND_IN.replace(old, new).replace("// IMPORTS", f'"{prefix}labrpc"{words[0]}')
-    files[f"{package}/raft.go"] = source.replace("PERSISTER", words[1]).replace("APPLYMSG", words[2]).replace("RESULT", words[3])
-    for name, text in files.items():
-        (top / "src" / name).parent.mkdir(parents=True, exist_ok=True)
-        (top / "src" / name).write_text(text)
-    return top / "src" / package
 
 
 @pytest.fixture
 def lab(state, tmp_path):
-    need("go")
-    cache = subprocess.run([path_of("go"), "env", "GOCACHE"], capture_output=True, text=True, check=True).stdout.strip()
-    state.environment.update(PATH=f"{os.path.dirname(path_of('go'))}:{os.environ['PATH']}", GOCACHE=cache)
+    use_go(state)
     return tmp_path / "my labs"
-
-
-def check(state, folder, *words):
-    return subprocess.run([LAUNCHER, "check", *words], cwd=folder, env=state.environment, capture_output=True, text=True, check=False)
 
 
 def contents(top):
@@ -66,12 +29,33 @@ def test_one_command_checks_the_lab_and_changes_no_file(state, lab, year, folder
         lab = lab.with_name("labs")
     write_lab(lab, year)
     before = contents(lab)
-    result = check(state, lab / folder, ".", "--only=answers,cas,isolated-write", "--jobs=2", "--json", f"--timeout={4 * SLOWNESS}s")
+    result = check(state, lab / folder, ".", "--only=no-faults,cas,isolated-write", "--jobs=2", "--json", f"--timeout={4 * SLOWNESS}s")
     assert result.returncode == 7, result
     report = json.loads(result.stdout)
-    assert [found["result"] for found in report["scenarios"]] == ["passed", "passed", "broken"] and not report["warnings"], result
+    assert [found["result"] for found in report["scenarios"]] == ["passed", "skipped", "broken"] and not report["warnings"], result
     assert "without a majority" in report["scenarios"][2]["reason"] and report["scenarios"][2]["repeat"].endswith(" .")
     assert contents(lab) == before
+    unused = "tester1/annotation.go raft1/server.go" if year == 2025 else "raft/config.go"
+    assert f"\nnot used, since the adapter takes their place: labrpc/labrpc.go {unused}\n" in result.stderr, result
+
+
+@pytest.mark.parametrize("year, path", [(2022, "raft/persister.go"), (2025, "tester1/persister.go")])
+def test_the_labs_own_persister_is_used(state, lab, year, path):
+    """The solution saves nil once it has a snapshot, and its persister then keeps the old one."""
+    package = write_lab(lab, year, "rf.save(rf.persister.ReadSnapshot())", "rf.save(nil)")
+    persister, saving = lab / "src" / path, "p.raftstate, p.snapshot = "
+    persister.write_text(persister.read_text().replace(saving, "if snapshot == nil { snapshot = p.snapshot }; " + saving))
+    result = check(state, package, ".", "--only=no-faults")
+    assert result.returncode == 0 and "persister" not in result.stderr, result
+
+
+@pytest.mark.parametrize("old, new", [('import "sync"\n', 'import "sync"\n' + UNAVAILABLE), (" sync.Mutex", " *sync.Mutex")],
+                         ids=["does-not-build", "needs-a-constructor"])
+def test_a_persister_that_cannot_be_used_is_named(state, lab, old, new):
+    package = write_lab(lab, 2022)
+    (package / "persister.go").write_text((package / "persister.go").read_text().replace(old, new))
+    result = check(state, package, ".", "--only=no-faults")
+    assert result.returncode == 0 and re.search("not used, .* raft/persister.go", result.stderr), result
 
 
 def test_snapshots_can_be_left_out(state, lab):
@@ -132,7 +116,7 @@ def test_a_stall_is_described_without_a_guess(state, lab, fault, reason):
 
 def test_a_breach_before_the_first_reply_skips_no_graded_scenario(state, lab):
     state.environment["LAB_FAULT"] = "no-op"
-    report = json.loads(check(state, write_lab(lab, 2022), ".", "--only=no-faults,answers", "--json").stdout)
+    report = json.loads(check(state, write_lab(lab, 2022), ".", "--only=no-faults,leader-killed", "--json").stdout)
     assert [found["result"] for found in report["scenarios"]] == ["broken", "broken"] and report["finished"], report
 
 
@@ -157,7 +141,7 @@ def test_a_field_in_lower_case_is_named_but_fails_nothing_by_itself(state, lab):
     package = write_lab(lab, 2022, "Term, PrevIndex int", "term, PrevIndex int")
     assert not first_run(state, package, "only-elections", reason="lower case: Copy.term$")["rule"]
     state.environment["LAB_FAULT"] = ""
-    result = check(state, package, ".", "--only=answers")
+    result = check(state, package, ".", "--only=no-faults")
     assert result.returncode == 0 and re.search("warning .*Copy.term", result.stdout), result
 
 
@@ -181,14 +165,13 @@ def test_an_unknown_interface_is_refused(state, lab, old, new, named):
 def test_the_check_builds_what_go_builds(state, lab):
     """The solution uses a function of the lab's persister, and one of its network."""
     package = write_lab(lab, 2022, "var state bytes.Buffer", "var state bytes.Buffer; clone(snapshot); labrpc.Count()")
-    persister = pathlib.Path(ROOT, "share/lab/persister.go").read_text().replace("package tester", "package raft")
-    (package / "persister.go").write_text(persister + "func clone(data []byte) []byte { return data }\n")
+    (package / "persister.go").write_text((package / "persister.go").read_text() + "func clone(data []byte) []byte { return data }\n")
     (package / "config.go").unlink()
     (lab / "src/go.mod").write_text("module 6.824\n\ngo 1.15\n")
     (lab / "src/labrpc/labrpc.go").write_text("package labrpc\ntype ClientEnd struct{ name string }\nfunc Count() {}\n"
                                               "func (e *ClientEnd) Call(method string, args interface{}, reply interface{}) bool { return false }\n")
-    result = check(state, package, ".", "--only=answers")
-    assert result.returncode == 0, result
+    result = check(state, package, ".", "--only=no-faults")
+    assert result.returncode == 0 and not result.stderr, result
     (package / "util.go").write_text("package raft\nvar unfinished int = missing\n")
     error = subprocess.run(["go", "build"], cwd=package, env=state.environment, capture_output=True, text=True, check=False).stderr
     result = check(state, package, ".")
@@ -199,11 +182,12 @@ def test_a_failure_without_faults_is_explained_at_once(state, lab):
     package = write_lab(lab, 2022)
     state.environment["LAB_FAULT"] = "holds-lock"
     assert re.search(r"\nno-faults: .*Snapshot.*\nanswers ", check(state, package, ".", "--only=no-faults,answers").stdout, re.DOTALL)
-    terminal = Terminal(state.environment)
+    terminal = Terminal(state.environment, rows=70)
     try:
         terminal.type(f"{LAUNCHER} check '{package}'\n")
         await_(lambda: "1 NO PROGRESS, 26 skipped" in terminal.text(), "the check has ended", 2 * PATIENCE_S)
         assert re.search(r"no-faults: .*waiting .*watch +hivetop", terminal.text(), re.DOTALL)
+        assert re.findall(r"^(.*?) +skipped +(.*)", terminal.text(), re.MULTILINE) == [("the rest", "the program failed without faults")]
     finally:
         terminal.close()
 
