@@ -101,6 +101,8 @@ static void add_other_copies(const struct scheduler *scheduler, const struct liv
         char advice[HIVE_ERROR_BYTES];
         if (data_copy_is_replaced(scheduler->fsm, copy))
             cJSON_AddTrueToObject(json, "replaced");
+        if (data_copy_is_dismissed(scheduler->fsm, copy))
+            cJSON_AddTrueToObject(json, "dismissed");
         if (data_advise_stray(scheduler, drone, copy, advice))
             cJSON_AddStringToObject(json, "advice", advice);
         cJSON_AddItemToArray(entries, json);

@@ -19,11 +19,12 @@
 #include "state/bytes.h"
 #include "supervisor/terms.h"
 
-#define IDENTITY_FILE "identity"
-#define IN_USE_FILE   "in-use"
-#define FILLED_FILE   "filled"
-#define FILE_BYTES    1024
-#define LOOK_MS       1000
+#define IDENTITY_FILE  "identity"
+#define IN_USE_FILE    "in-use"
+#define FILLED_FILE    "filled"
+#define DISMISSED_FILE "dismissed"
+#define FILE_BYTES     1024
+#define LOOK_MS        1000
 /* A program that writes all the time changes the digest only this often. */
 #define USE_PRECISION_MS 60000
 /* Large trees are measured less often, so that this takes about 1/MEASURE_SHARE of a core. */
@@ -179,6 +180,7 @@ static int read_copy(const struct copies *copies, const char *name, struct data_
     result = read_file(copies, name, IN_USE_FILE, &in_use);
     if (result != -ENOENT && (!in_use.size || strcmp(in_use.data, folder) != 0))
         copy->flaw = DATA_FLAW_TORN;
+    copy->is_dismissed = has_file(copies, name, DISMISSED_FILE);
     if (!describe_folder(copies, name, "files", folder))
         copy->flaw = DATA_FLAW_NO_FILES;
     if (!copy->flaw && has_file(copies, name, FILLED_FILE) && !in_use.size) {
@@ -216,6 +218,9 @@ static int write_mark(const struct copies *copies, const struct data_mark *mark,
 {
     const char *name = mark->copy.directory;
     struct hive_buffer json = {0};
+    if (mark->copy.is_dismissed)
+        return write_file(copies, name, DISMISSED_FILE, "", error);
+    remove_file(copies, name, DISMISSED_FILE);
     int result = mark->is_new ? create(copies, mark, error) : 0;
     record_content(copies, name);
     if (!result && mark->is_starting)
@@ -308,8 +313,9 @@ static void add_sizes_and_digest(struct copies *copies, struct data_copies *list
         copy->has_bytes = measured && measured->has_bytes;
         copy->bytes = copy->has_bytes ? measured->bytes : 0;
         copy->used_at_ms = copy->has_bytes ? measured->used_at_ms : 0;
-        const uint64_t numbers[] = {copy->generation, copy->flaw, copy->has_bytes, (uint64_t)copy->bytes,
-                                    (uint64_t)copy->used_at_ms / USE_PRECISION_MS};
+        const uint64_t numbers[] = {copy->generation,      copy->flaw,
+                                    copy->is_dismissed,    copy->has_bytes,
+                                    (uint64_t)copy->bytes, (uint64_t)copy->used_at_ms / USE_PRECISION_MS};
         hash = bytes_hash(hash, numbers, sizeof numbers);
         hash = bytes_hash(hash, copy->directory, strlen(copy->directory));
         hash = bytes_hash(hash, copy->application, strlen(copy->application));

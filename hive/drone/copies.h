@@ -5,6 +5,7 @@
  *                not match a copy that was made meanwhile
  *     filled     NAME/files had files when it was last marked or left. It does not count beside `in-use`,
  *                as a program may remove its own files
+ *     dismissed  a user has knowingly replaced this copy, so it raises no warning. The next mark removes it
  *
  * Thread-safe. */
 #ifndef DRONE_COPIES_H

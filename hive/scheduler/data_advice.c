@@ -40,12 +40,6 @@ static bool is_stray(const struct scheduler *scheduler, const struct live_drone 
     return data_condition_of_copy(scheduler->fsm, copy) != DATA_ABANDONED;
 }
 
-/* Returns true if the leader saw this copy when a user chose another one in its place. */
-static bool was_knowingly_replaced(const struct fsm *fsm, const struct data_copy *copy)
-{
-    return data_condition_of_copy(fsm, copy) == DATA_OUTDATED && data_copy_is_replaced(fsm, copy);
-}
-
 static struct data_words words_for_copy(const struct fsm *fsm, const struct data_copy *copy)
 {
     enum data_condition condition =
@@ -69,7 +63,7 @@ bool data_describe_stray(const struct scheduler *scheduler, char *text, size_t b
         for (size_t j = 0; j < drone->copies.list.count && !drone->is_suspect; j++) {
             const struct data_copy *copy = &drone->copies.list.items[j];
             struct hive_buffer line = {0};
-            if (!is_stray(scheduler, drone, copy) || was_knowingly_replaced(scheduler->fsm, copy))
+            if (!is_stray(scheduler, drone, copy) || data_copy_is_dismissed(scheduler->fsm, copy))
                 continue;
             append_stray(scheduler->fsm, drone, copy, &line);
             snprintf(text, bytes, "%s: 'hive data' shows the choices", line.data);

@@ -88,6 +88,12 @@ bool data_copy_is_replaced(const struct fsm *fsm, const struct data_copy *copy)
     return fsm_format(fsm) < 7 || copy->generation < fsm_data_find(fsm, &owner)->replaced_below;
 }
 
+bool data_copy_is_dismissed(const struct fsm *fsm, const struct data_copy *copy)
+{
+    return copy->is_dismissed ||
+           (data_condition_of_copy(fsm, copy) == DATA_OUTDATED && data_copy_is_replaced(fsm, copy));
+}
+
 bool data_is_usable_on(const struct fsm_data *data, const struct live_drone *drone)
 {
     if (!drone->copies.is_supported)

@@ -10,6 +10,8 @@ enum data_condition data_condition_on(const struct fsm_data *data, const struct 
 enum data_condition data_condition_of_copy(const struct fsm *fsm, const struct data_copy *copy);
 /* True if it is older than the current copy, which may not descend from it. */
 bool data_copy_is_replaced(const struct fsm *fsm, const struct data_copy *copy);
+/* Returns true if a user has knowingly replaced the copy: the leader saw it when another one was chosen. */
+bool data_copy_is_dismissed(const struct fsm *fsm, const struct data_copy *copy);
 struct fsm_data_owner data_owner_of_copy(const struct data_copy *copy);
 
 /* True if a task may start on this drone's copy. */

@@ -161,6 +161,7 @@ static void send_mark(struct pending_request *request, const struct fsm_data *da
     memcpy(mark.copy.name, data->owner.name, sizeof mark.copy.name);
     mark.copy.generation = data->issued;
     mark.copy.flaw = DATA_FLAW_NONE;
+    mark.copy.is_dismissed = false;
     fsm_data_key(controller->scheduler.fsm, &data->owner, request->data);
     post_mark(request, drone, &mark, on_marked);
 }
@@ -196,7 +197,15 @@ bool control_prepare_data(struct pending_request *request, const struct fsm_task
     return true;
 }
 
-/* Data of format 4 and adopted data get their identity without waiting for a start. */
+static void on_dismissed(struct hive_http_response *response, void *context)
+{
+    (void)response; /* the next heartbeat shows the result, or repeats the request */
+    end_turn(context);
+    control_finish_request(context);
+}
+
+/* Sends the next mark for which no start waits. Data of format 4 and adopted data get their identity. A copy
+ * that was knowingly replaced is marked as that, since the state knows it only until the next restore. */
 static void mark_next(struct controller *controller, const struct fsm *fsm, struct live_drone *drone)
 {
     for (size_t i = 0; i < drone->copies.list.count && !drone->copies.request; i++) {
@@ -206,6 +215,14 @@ static void mark_next(struct controller *controller, const struct fsm *fsm, stru
             !data->is_deleting && strcmp(data->owner.application, FSM_UNKNOWN_APPLICATION) != 0 &&
             can_mark(data, drone))
             send_mark(control_new_request(controller, drone->address), data, drone);
+    }
+    for (size_t i = 0; i < drone->copies.list.count && !drone->copies.request; i++) {
+        struct data_mark mark = {.copy = drone->copies.list.items[i], .seen = drone->copies.list.items[i]};
+        mark.copy.is_dismissed = true;
+        if (drone->offer.protocol >= DRONE_PROTOCOL_1_5 && !mark.seen.is_dismissed &&
+            !fsm_data_at(fsm, drone->offer.store, mark.seen.directory) &&
+            data_copy_is_dismissed(fsm, &mark.seen))
+            post_mark(control_new_request(controller, drone->address), drone, &mark, on_dismissed);
     }
 }
 

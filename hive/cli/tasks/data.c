@@ -89,9 +89,7 @@ static enum hive_exit print_data(const cJSON *json)
     enum hive_exit result = cli_print_rows("data", CLI_TABLE_WITH_REASONS(columns), json, rows, add_row);
     const cJSON *copy;
     cJSON_ArrayForEach(copy, hive_json_find(json, "copies")) {
-        bool was_knowingly_replaced =
-            hive_json_has(copy, "replaced") && strcmp(text_of(copy, "condition"), "outdated") == 0;
-        if (hive_json_has(copy, "advice") && !was_knowingly_replaced)
+        if (hive_json_has(copy, "advice") && !hive_json_has(copy, "dismissed"))
             cli_fail(HIVE_EXIT_OK, "%s", text_of(copy, "advice"));
     }
     cJSON_Delete(rows);

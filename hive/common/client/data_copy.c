@@ -24,6 +24,7 @@ static const struct hive_json_field copy_fields[] = {
     {"identity", HIVE_JSON_OBJECT, .fields = data_identity_fields, .is_required = true},
     {"flaw", HIVE_JSON_CHOICE, COPY(flaw), .names = flaw_names},
     {"bytes", HIVE_JSON_NUMBER, COPY(bytes), .present = offsetof(struct data_copy, has_bytes)},
+    {"dismissed", HIVE_JSON_FLAG, COPY(is_dismissed)},
     {"used_at_ms", HIVE_JSON_NUMBER, COPY(used_at_ms)},
     {0},
 };

@@ -57,6 +57,8 @@ struct data_copy {
     char application[HIVE_NAME_BYTES], name[DATA_COPY_NAME_BYTES];
     uint64_t generation;
     enum data_flaw flaw;
+    /* A user has replaced it while the leader saw it. In a mark, only this is to be recorded. */
+    bool is_dismissed;
     /* On disk. */
     bool has_bytes;
     int64_t bytes;

@@ -10,7 +10,8 @@
 #define DRONE_PROTOCOL_1_2 3
 #define DRONE_PROTOCOL_1_3 4
 #define DRONE_PROTOCOL_1_4 5
-#define DRONE_PROTOCOL     DRONE_PROTOCOL_1_4
+#define DRONE_PROTOCOL_1_5 6
+#define DRONE_PROTOCOL     DRONE_PROTOCOL_1_5
 
 /* In its data directory. Each entry whose name begins with no dot is the data of an instance. */
 #define DRONE_STORE_FOLDER "service-data"

@@ -46,6 +46,7 @@ struct data_copies folders_list(const struct drone *drone)
         const struct data_copy *copy = &drone->folders[i].copy;
         data_copies_put(&list, copy);
         hash = bytes_hash_number(bytes_hash_number(hash, copy->generation), copy->flaw);
+        hash = bytes_hash_number(hash, copy->is_dismissed);
         hash = bytes_hash(hash, copy->directory, strlen(copy->directory));
     }
     snprintf(list.digest, sizeof list.digest, "%" PRIx64, hash);

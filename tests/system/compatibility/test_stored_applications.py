@@ -85,7 +85,7 @@ def assert_files_are_whole(lab, stored):
 
 def test_a_named_cluster_keeps_its_projects_and_copies(stored):
     lab = stored.new.start()
-    assert_contains(records(lab), stored.records, ignored={"bytes"})  # they are measured later
+    assert_contains(records(lab), stored.records, ignored={"bytes", "advice"})  # sizes are measured later; advice is for people
     assert_files_are_whole(lab, stored)
     lab.stop()
 

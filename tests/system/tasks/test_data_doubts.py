@@ -150,6 +150,24 @@ def test_the_copy_of_a_machine_that_was_away_at_a_restore_is_protected(start_clu
     assert folder_of(cluster) != folder and not listing(cluster)["copies"]
 
 
+def test_a_copy_that_was_replaced_on_purpose_raises_no_warning_after_a_machine_is_lost(cluster, tmp_path):
+    replaced = start_shop(cluster)
+    second = start_drone(cluster, "--name", "second")
+    cluster.await_drones(second)
+    do(cluster, "down", application(cluster, "shop"))
+    do(cluster, "data", "save", "db.1", str(tmp_path / "db.tar"))
+    do(cluster, "data", "restore", "db.1", str(tmp_path / "db.tar"), "second")
+    await_(lambda: (replaced / "dismissed").exists(), "the drone has recorded the replacement")
+    second.terminate()
+    await_(lambda: listing(cluster)["directories"][0]["condition"] == "unknown", "the drone is away")
+    do(cluster, "data", "restore", "db.1", str(tmp_path / "db.tar"), "old")
+    await_(lambda: "a copy of" not in do(cluster, "status") + do(cluster, "data"), "there is no warning")
+    second.start()
+    await_(lambda: "a copy of db.1 on second" in do(cluster, "status"), "it warns of the copy that was away")
+    do(cluster, "data", "adopt", "db.1", "old", replaced.name)
+    await_(lambda: not (replaced / "dismissed").exists(), "the copy is current again")
+
+
 def test_new_data_follows_a_drone_that_returns_with_an_empty_directory(start_cluster):
     """The leader assigns the task before a heartbeat has shown it the new directory."""
     cluster = start_cluster(queens=1, queen_options=["--drone-heartbeat", "4s", "--drone-suspect", "30s", "--drone-lost", "60s"])
