@@ -4,6 +4,8 @@
  * Runs of apply take no lock. Each change depends on the version of the application that the plan was made
  * for (application_version.c), so the run that has begun to change last is the only one that can go on. An
  * overtaken run changes nothing more. If it was not stuck, it waits for the result of the later run. */
+#include <sys/param.h>
+
 #include "cli/applications/application.h"
 #include "cli/tasks/failure.h"
 #include "cli/tasks/file_differences.h"
@@ -11,14 +13,13 @@
 #include "cli/tasks/projects.h"
 #include "cli/tasks/released_forms.h"
 #include "cli/tasks/wait.h"
+#include "client/data_copy.h"
 #include "description/exec_spec.h"
 #include "hive/clock.h"
 #include "hive/memory.h"
 #include "hive/terminal.h"
 #include "state/tasks.h"
 
-/* A running job gets this time to finish, unless this run expects its success: then there is no limit. */
-#define JOB_GRACE_MS 10000
 /* A run that has waited for a service or job has made its next change after this time. */
 #define NEXT_CHANGE_MS 1000
 
@@ -61,7 +62,6 @@ struct apply {
     bool is_overtaken; /* another command has changed the application since the plan was made */
     bool is_stuck;     /* the service that was awaited last did not advance */
     bool has_raised_version, must_replan;
-    int64_t grace_end_ms; /* monotonic; see JOB_GRACE_MS */
     cJSON *report;
     cJSON *data; /* the answer to GET /data, once an entry has needed it */
     bool has_changed, has_shortfall;
@@ -378,6 +378,7 @@ static enum hive_exit await_goal(const struct apply *apply, enum cli_goal goal, 
     struct cli cli = apply->cli;
     struct cli_wait wait = apply->wait;
     cli.json = false; /* the report is the only document */
+    cli.is_applying = true;
     wait.cli = &cli;
     wait.goal = goal;
     wait.revision = revision;
@@ -385,13 +386,14 @@ static enum hive_exit await_goal(const struct apply *apply, enum cli_goal goal, 
     return cli_wait_for_goal(wait, id);
 }
 
-static enum hive_exit await_success(const struct apply *apply, const char *name, const char *id,
-                                    int64_t deadline_ms)
+static enum hive_exit await_success(const struct apply *apply, const char *name, const char *id)
 {
     char explained[HIVE_ERROR_BYTES] = "";
+    int64_t deadline_ms = apply->wait.deadline_ms;
     struct cli cli = apply->cli;
     enum hive_exit result = HIVE_EXIT_OK;
     cli.is_patient = !deadline_ms;
+    cli.is_applying = true;
     for (int pause_ms = 0; !result; pause_ms = cli_longer_pause(pause_ms)) {
         struct hive_task task;
         cJSON *json;
@@ -422,30 +424,47 @@ static enum hive_exit await_entry(struct apply *apply, size_t index)
     struct step *step = &apply->steps[index];
     if (step->is_ready || apply->is_dry || hive_json_has(entry->request, "schedule"))
         return HIVE_EXIT_OK;
-    enum hive_exit result = entry->is_service
-                                ? await_goal(apply, CLI_GOAL_UP, step->id, step->revision)
-                                : await_success(apply, entry->name, step->id, apply->wait.deadline_ms);
+    enum hive_exit result = entry->is_service ? await_goal(apply, CLI_GOAL_UP, step->id, step->revision)
+                                              : await_success(apply, entry->name, step->id);
     step->is_ready = !result;
     apply->is_stuck &= result == HIVE_EXIT_CONFLICT;
     return result;
 }
 
-/* Lets a running job finish that this run would stop, since it may be the migration of another run. Then the
- * plan is out of date. A job whose success is not expected may be meant to run for ever, so it gets only
- * JOB_GRACE_MS. */
-static enum hive_exit spare_job(struct apply *apply, const cJSON *task, bool is_success_expected)
+/* Returns true if the task is a running job for which another run of apply may be waiting. */
+static bool is_job_of_another_run(const cJSON *task)
 {
     struct hive_task job = hive_task_of(task);
     bool is_running = hive_task_is(&job, "running") || hive_task_is(&job, "assigned") ||
                       (hive_task_is(&job, "pending") && !*job.waiting_for && !job.restart_at_ms);
-    bool has_time = is_success_expected || hive_clock_monotonic_ms() < apply->grace_end_ms;
-    if (!is_running || job.is_stopping || job.is_unreachable || !has_time || apply->must_replan)
+    return is_running && !job.is_stopping && !job.is_unreachable && hive_json_has(task, "awaited");
+}
+
+/* Lets a job finish that this run would stop, as long as another run waits for it, as for its migration. Then
+ * the plan is out of date. If that run has given up or ended, the job may hang, and is not spared. */
+static enum hive_exit spare_job(struct apply *apply, const cJSON *task)
+{
+    struct hive_task job = hive_task_of(task);
+    struct cli cli = apply->cli;
+    int64_t known_ms = hive_clock_monotonic_ms() + 2 * TASK_AWAITED_MS; /* whether the other run is alive */
+    if (apply->must_replan || !is_job_of_another_run(task))
         return HIVE_EXIT_OK;
-    cli_fail(HIVE_EXIT_OK, "waiting %s the running job %s to finish: 'hive stop %s' ends it now",
-             is_success_expected ? "for" : "up to 10 s for", job.name, job.id);
-    int64_t deadline_ms = is_success_expected ? apply->wait.deadline_ms : apply->grace_end_ms;
-    if (await_success(apply, job.name, job.id, deadline_ms) == HIVE_EXIT_PENDING && is_success_expected)
-        return cli_fail(HIVE_EXIT_CONFLICT, "nothing was changed: try again later");
+    cli_fail(HIVE_EXIT_OK,
+             "waiting for the running job %s, which another apply may need: 'hive stop %s' ends it now",
+             job.name, job.id);
+    cli.is_patient = !apply->wait.deadline_ms;
+    for (int pause_ms = 0;; cli_pause(pause_ms = cli_longer_pause(pause_ms))) {
+        cJSON *present;
+        enum hive_exit result = cli_task_get(&cli, job.id, &(struct hive_task){0}, &present);
+        bool is_spared = is_job_of_another_run(present);
+        cJSON_Delete(present);
+        if (result)
+            return result;
+        if (!is_spared)
+            break;
+        if (apply->wait.deadline_ms && hive_clock_monotonic_ms() >= MAX(apply->wait.deadline_ms, known_ms))
+            return cli_fail(HIVE_EXIT_CONFLICT, "nothing was changed: try again later");
+    }
     if (apply->wait.deadline_ms) /* this wait does not count */
         apply->wait.deadline_ms = hive_clock_monotonic_ms() + apply->cli.timeout_ms;
     /* The run that has started the job goes on only now, so an older change is that of a later run. */
@@ -458,14 +477,11 @@ static enum hive_exit spare_job(struct apply *apply, const cJSON *task, bool is_
 static enum hive_exit spare_jobs(struct apply *apply)
 {
     enum hive_exit result = HIVE_EXIT_OK;
-    for (size_t i = 0; i < apply->application.count && !result; i++) {
-        const struct application_entry *entry = &apply->application.entries[i];
+    for (size_t i = 0; i < apply->application.count && !result; i++)
         if (apply->steps[i].action != KEEP)
-            result =
-                spare_job(apply, apply->steps[i].task, runs_once(entry->request) && is_awaited(apply, entry));
-    }
+            result = spare_job(apply, apply->steps[i].task);
     for (const cJSON *task = apply->others->child; task && apply->must_prune && !result; task = task->next)
-        result = spare_job(apply, task, false);
+        result = spare_job(apply, task);
     return result;
 }
 
@@ -488,7 +504,7 @@ static enum hive_exit await_data(const struct apply *apply, const struct applica
         if (strcmp(fault, "unknown") != 0) {
             result = cli_fail(HIVE_EXIT_INCOMPLETE,
                               "%s is applied, but the data of its job %s is %s: see 'hive data'",
-                              apply->application.name, job->name, fault);
+                              apply->application.name, job->name, data_condition_words(fault, 0).text);
         } else if (apply->wait.deadline_ms && hive_clock_monotonic_ms() >= apply->wait.deadline_ms) {
             result = cli_fail(HIVE_EXIT_PENDING,
                               "no drone has reported the data of the job %s yet: see 'hive data'", job->name);
@@ -820,7 +836,6 @@ static enum hive_exit bring_up(struct apply *apply)
     enum hive_exit result;
     apply->wait.has_shortfall = &apply->has_shortfall;
     apply->wait.is_stuck = &apply->is_stuck;
-    apply->grace_end_ms = hive_clock_monotonic_ms() + JOB_GRACE_MS;
     do {
         result = make_plan(apply);
         if (!result && !apply->is_dry)

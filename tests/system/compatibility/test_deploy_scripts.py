@@ -47,6 +47,13 @@ def test_an_apply_ends_a_job_that_runs_for_ever(cluster, tmp_path, jobs):
     assert cluster.task(first)["state"] == "stopped"
 
 
+@pytest.mark.slow
+def test_a_script_gives_up_on_a_migration_that_hangs_and_applies_the_good_file(cluster, tmp_path):
+    do(cluster, "apply", write(tmp_path / "hive.yaml", jobs={"migrate": SLEEP}), "--wait", "--timeout=2s", status=9)
+    good = write(tmp_path / "hive.yaml", jobs={"migrate": {"command": ["true"]}})
+    assert "migrate: replaced" in do(cluster, "apply", good, "--wait", f"--timeout={PATIENCE_S}s")
+
+
 def test_a_job_of_the_application_restarts_one_of_its_services(cluster, tmp_path):
     restart = [HIVE, "restart", "--connect", cluster.queens[0].address, "db"]
     job = {"command": restart, "environment": {"HIVE_TOKEN": TOKEN}, "depends_on": ["db"]}

@@ -200,7 +200,7 @@ def test_an_application_is_not_ready_if_a_job_has_lost_its_data(cluster, tmp_pat
     folder_of(cluster, "dump.1").rename(tmp_path / "gone")
     await_condition("missing")
     result = verb(cluster, "apply", file, *WAIT)
-    assert result.returncode == 8 and b"job dump is missing" in result.stderr and b"ready" not in result.stdout
+    assert result.returncode == 8 and b"job dump is away (missing" in result.stderr and b"ready" not in result.stdout
     do(cluster, "data", "abandon", "dump.1")
     assert "is ready" in do(cluster, "apply", file, *WAIT)
 

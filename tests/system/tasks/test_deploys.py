@@ -157,15 +157,14 @@ def test_an_apply_lets_a_migration_finish(shop):
     assert shop.migrations() == ["begin 1", "end 1", "begin 2", "end 2"]
 
 
-def test_the_named_command_ends_the_wait_for_the_migration_of_an_interrupted_apply(shop):
+def test_the_named_command_ends_the_wait_for_a_migration(shop):
     first = shop.start("--wait", jobs=shop.migration(1))
     await_(shop.migrations, "the first migration runs")
-    first.send_signal(signal.SIGINT)
-    await_end(first, -signal.SIGINT)
     second = shop.start("--wait", jobs={"migrate": DONE})
     advice = re.search(r"'hive (.*?)'", await_line(second, "waiting for the running job"))
     do(shop.cluster, *advice[1].split())
     assert "migrate: created" in await_end(second, 0)
+    assert first.wait(PATIENCE_S) != 0
 
 
 def test_an_apply_continues_one_that_was_interrupted_during_the_migration(shop):
