@@ -8,6 +8,7 @@
 #define PANEL_ROWS         2  /* a heading and one line; a panel with less is left out */
 #define FULL_ROWS          24 /* from this height on, each panel keeps some rows */
 #define AIRY_ROWS          36 /* from this height on, there is an empty line between panels */
+#define LOG_AIRY_ROWS      39 /* the same with the logs, which matter more than those lines */
 #define EVENTS_ROWS        5
 #define DETAILS_ROWS       12
 #define DRONE_DETAILS_ROWS 8
@@ -245,8 +246,8 @@ static void make_body(struct area body, const struct panels_content *content, bo
 static bool make_with_log(struct area body, const struct panels_content *content, bool is_wide,
                           struct panels *panels)
 {
-    int gap = gap_rows(body, content), queens = 1 + content->queens, log = 1 + queens;
-    int drones = drone_rows(content);
+    int gap = gap_rows(view_below(body, LOG_AIRY_ROWS - AIRY_ROWS), content);
+    int queens = 1 + content->queens, log = 1 + queens, drones = drone_rows(content);
     int commits = is_wide && content->has_commits ? COMMITS_ROWS_MIN : 0;
     int middle = is_wide ? MAX(log, drones + commits) : log + (drones ? drones + gap : 0);
     struct area below = view_below(body, queens + middle + 3 * gap);

@@ -66,6 +66,15 @@ TEST(a_figure_appears_once_it_says_something)
     assert_shows_at(scene, 120, 35, "2 idle: d1 d3");
 }
 
+TEST(the_logs_stay_when_the_screen_grows)
+{
+    struct model *model = unused_model(scene);
+    snprintf(model->nodes[0]->report.log_terms, sizeof model->nodes[0]->report.log_terms, "3:1");
+    for (model->load.rate = 0; model->load.rate <= LOAD_LIGHT; model->load.rate += LOAD_LIGHT)
+        for (int rows = 35; rows <= 60; rows++)
+            assert_shows_at(scene, 120, rows, "RAFT LOG");
+}
+
 TEST(only_the_queen_that_is_cut_off_has_a_note_about_its_links)
 {
     cut_off(unused_model(scene), 3);
