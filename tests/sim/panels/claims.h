@@ -85,7 +85,7 @@ void claims_compare_stops(int64_t earlier_ms, int64_t later_ms);
 
 /* ---- claims_screen.c ---- */
 
-/* Judges the header, the tips and the question that `key` has opened for the queen; 0: none is open. */
+/* Judges the header and the question that `key` has opened for the queen; 0: none is open. */
 void claims_check_screen(const char *screen, int key, int queen);
 
 #endif

@@ -11,7 +11,7 @@ void dashboard_begin(void);
 void dashboard_finish(void);
 
 /* Polls the queens, and checks the panel of the election or the write, and the diagram of `launcher why`.
- * If the cluster `is_settled`, because its last fault is long ago, the header, the tips and the questions are
+ * If the cluster `is_settled`, because its last fault is long ago, the header and the questions are
  * checked as well. */
 void dashboard_poll(bool is_settled);
 

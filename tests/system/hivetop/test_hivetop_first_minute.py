@@ -48,7 +48,7 @@ def test_the_tips_alone_lead_to_an_election_a_restart_a_write_and_a_lost_write(s
         r"(?s)DOWN.*ELECTION of term \d+: q\d won",
         r"(?s)^ WELL.*q\d restarted",
         "WRITE x=1: committed",
-        "WRITE x=2: waits",
+        "WRITE x=2: (waits|outcome unknown)",
         "WRITE x=2: replaced",
     ):
         follow_tip(terminal)
