@@ -1,5 +1,6 @@
 /* An entry that all queens have is plain text, and the others have the colour of their term, so that the eye
- * goes to the differences. If the focus is far from the newest entry, the columns have a gap between the two. */
+ * goes to the differences. If the focus is far from the newest entry, the columns have a gap between the
+ * two. */
 #include "views/raft_log.h"
 
 #include <inttypes.h>
