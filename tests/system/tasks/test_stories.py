@@ -24,6 +24,12 @@ def test_a_short_story_ends_right():
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("seed", [2, 5, 12])
+def test_a_seeded_story_ends_right(seed):
+    assert_ends_right("--seed", str(seed), "--count", "1")
+
+
+@pytest.mark.slow
 def test_a_wrong_story_is_shortened_to_a_script_that_shows_its_fault(tmp_path, state):
     """In version 1.3.0, a service that is tried out takes the application's data, which the user then deletes."""
     told = tell("--programs", V1_3.build() / "bin", "--play", "shop,follow_advice,try_out", "--scripts", tmp_path)
