@@ -10,6 +10,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <sys/eventfd.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "base/cpu_time.h"
@@ -169,6 +170,14 @@ static int read_identity(const struct copies *copies, const char *name, struct d
     return hive_error_is_shortage(result) ? result : 0;
 }
 
+/* Raises the last use of the copy to the modification time in `status`, unless that time is in the future. */
+static void add_use(struct data_copy *copy, const struct stat *status)
+{
+    int64_t modified_ms = (int64_t)status->st_mtime * 1000;
+    if (modified_ms > copy->used_at_ms && modified_ms <= hive_clock_unix_ms())
+        copy->used_at_ms = modified_ms;
+}
+
 /* Like read_identity; -ENOENT: there is no such directory. */
 static int read_copy(const struct copies *copies, const char *name, struct data_copy *copy)
 {
@@ -180,6 +189,11 @@ static int read_copy(const struct copies *copies, const char *name, struct data_
     result = read_file(copies, name, IN_USE_FILE, &in_use);
     if (result != -ENOENT && (!in_use.size || strcmp(in_use.data, folder) != 0))
         copy->flaw = DATA_FLAW_TORN;
+    char *identity = path_of(copies, name, IDENTITY_FILE);
+    struct stat status;
+    if (stat(identity, &status) == 0) /* a start must count at once, but measuring is rare */
+        add_use(copy, &status);
+    free(identity);
     copy->is_dismissed = has_file(copies, name, DISMISSED_FILE);
     if (!describe_folder(copies, name, "files", folder))
         copy->flaw = DATA_FLAW_NO_FILES;
@@ -232,6 +246,10 @@ static int write_mark(const struct copies *copies, const struct data_mark *mark,
     hive_buffer_append_text(&json, "}\n");
     if (!result)
         result = write_file(copies, name, IDENTITY_FILE, json.data, error);
+    char *identity = path_of(copies, name, IDENTITY_FILE);
+    if (!mark->is_starting) /* a move or a restore is no use of the files */
+        utimensat(AT_FDCWD, identity, (struct timespec[2]){0}, 0);
+    free(identity);
     hive_buffer_finish(&json);
     return result;
 }
@@ -312,7 +330,7 @@ static void add_sizes_and_digest(struct copies *copies, struct data_copies *list
         const struct data_copy *measured = data_copies_find(&copies->measured, copy->directory);
         copy->has_bytes = measured && measured->has_bytes;
         copy->bytes = copy->has_bytes ? measured->bytes : 0;
-        copy->used_at_ms = copy->has_bytes ? measured->used_at_ms : 0;
+        copy->used_at_ms = copy->has_bytes ? MAX(copy->used_at_ms, measured->used_at_ms) : 0;
         const uint64_t numbers[] = {copy->generation,      copy->flaw,
                                     copy->is_dismissed,    copy->has_bytes,
                                     (uint64_t)copy->bytes, (uint64_t)copy->used_at_ms / USE_PRECISION_MS};
@@ -375,20 +393,17 @@ static bool is_stopped(const struct copies *copies, int wait_ms)
 /* Size and last use stay unknown if a part cannot be read, such as the files of a container's user. */
 static void measure(const struct copies *copies, struct data_copy *copy)
 {
-    char *paths[] = {path_of(copies, copy->directory, "files"),
-                     path_of(copies, copy->directory, IDENTITY_FILE), NULL};
+    char *paths[] = {path_of(copies, copy->directory, "files"), NULL};
     FTS *tree = fts_open(paths, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR, NULL);
-    int64_t now_s = hive_clock_unix_ms() / 1000;
     copy->has_bytes = tree != NULL;
-    copy->bytes = copy->used_at_ms = 0;
+    copy->bytes = 0;
     for (const FTSENT *entry; copy->has_bytes && (entry = fts_read(tree));) {
         const struct stat *status = entry->fts_statp;
         if (entry->fts_info == FTS_DNR || entry->fts_info == FTS_ERR || entry->fts_info == FTS_NS) {
             copy->has_bytes = entry->fts_errno == ENOENT;
             continue;
         }
-        if (status->st_mtime > copy->used_at_ms / 1000 && status->st_mtime <= now_s)
-            copy->used_at_ms = (int64_t)status->st_mtime * 1000;
+        add_use(copy, status);
         if (entry->fts_info == FTS_D)
             copy->has_bytes = !is_stopped(copies, 0);
         else if (entry->fts_info == FTS_F && entry->fts_level && status->st_nlink)
@@ -397,7 +412,6 @@ static void measure(const struct copies *copies, struct data_copy *copy)
     if (tree)
         fts_close(tree);
     free(paths[0]);
-    free(paths[1]);
 }
 
 /* Measures all, or only those that are new. Takes the list. */

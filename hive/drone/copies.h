@@ -1,6 +1,7 @@
 /* What identifies the directories in a drone's store (data.h). Beside NAME/files, there are:
  *
- *     identity   owner and generation as JSON; written durably on the leader's request, before each start
+ *     identity   owner and generation as JSON; written durably on the leader's request, before each start.
+ *                Its modification time is that of the last start, or 0
  *     in-use     exists while a program may write. It has the inode and the birth time of NAME/, so it does
  *                not match a copy that was made meanwhile
  *     filled     NAME/files had files when it was last marked or left. It does not count beside `in-use`,

@@ -1,6 +1,7 @@
 """Backups, restores and drains of a service that has moved into an application, and has left an original behind."""
 
 import json
+import os
 
 import pytest
 from cluster import await_
@@ -61,6 +62,20 @@ def test_an_original_is_not_restored_for_another_owner_by_its_name_alone(cluster
     do(cluster, "data", "adopt", "store/db.1", "first", folder_of(cluster).name)
     assert "shop+db.1.tar" in do(cluster, "data", "restore", "db.1", original, status=6)
     assert starts(folder_of(cluster)) == ["alone", "shop"]
+
+
+def test_the_last_use_of_an_original_is_not_that_of_its_move(cluster):
+    def last_uses():
+        return [each.get("used_at_ms") for each in listing(cluster)["directories"]]
+
+    cluster.await_drones(start_drone(cluster, "--name", "second"))
+    do(cluster, "down", application(cluster, "shop"))
+    for path in [folder_of(cluster, "/db.1") / "files", folder_of(cluster, "/db.1") / "files/starts"]:
+        os.utime(path, (1000, 1000))
+    do(cluster, "data", "move", "/db.1", "second")
+    await_(lambda: all(last_uses()), "both are measured")
+    original, heir = last_uses()
+    assert original == 1000 * 1000 < heir
 
 
 def test_deleting_an_original_is_no_wish_to_start_empty(cluster):
