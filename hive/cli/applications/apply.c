@@ -105,6 +105,12 @@ static bool runs_once(const cJSON *task)
     return !hive_json_has(task, "replicas") && !hive_json_has(task, "schedule");
 }
 
+/* Returns true if the entry is a service with `replicas: 0`. */
+static bool wants_no_instances(const struct application_entry *entry)
+{
+    return entry->is_service && hive_json_find(entry->request, "replicas")->valueint == 0;
+}
+
 /* `*task` is the whole document if the listed task belongs to the application, and NULL otherwise. */
 static enum hive_exit get_own(const struct apply *apply, const cJSON *listed, cJSON **task)
 {
@@ -223,7 +229,7 @@ static enum hive_exit plan(const struct apply *apply, const struct application_e
     else if (step->differences->child)
         step->action = is_once ? REPLACE : UPDATE;
     /* A service is created with its first instance. */
-    step->is_ready = entry->is_service && hive_json_find(entry->request, "replicas")->valueint == 0;
+    step->is_ready = wants_no_instances(entry);
     if (step->is_ready && (step->action == CREATE || step->action == REPLACE)) {
         step->action = step->task ? STOP : KEEP;
         cJSON_Delete(step->differences);
@@ -473,15 +479,22 @@ static enum hive_exit spare_job(struct apply *apply, const cJSON *task)
     return result;
 }
 
-/* Calls spare_job for each task that the plan stops. */
+/* Calls spare_job for each task that the plan stops. A plan without changes would not overtake a run that is
+ * waiting for a job, so this run then waits for that job, too, and for the next change of the other run. */
 static enum hive_exit spare_jobs(struct apply *apply)
 {
     enum hive_exit result = HIVE_EXIT_OK;
-    for (size_t i = 0; i < apply->application.count && !result; i++)
+    bool is_idle = true;
+    for (size_t i = 0; i < apply->application.count && !result; i++) {
+        is_idle &= apply->steps[i].action == KEEP;
         if (apply->steps[i].action != KEEP)
             result = spare_job(apply, apply->steps[i].task);
-    for (const cJSON *task = apply->others->child; task && apply->must_prune && !result; task = task->next)
-        result = spare_job(apply, task);
+    }
+    for (const cJSON *task = apply->others->child; task && !result; task = task->next)
+        if (apply->must_prune || is_idle)
+            result = spare_job(apply, task);
+    if (is_idle && apply->must_replan)
+        cli_pause(NEXT_CHANGE_MS);
     return result;
 }
 
@@ -723,8 +736,8 @@ static enum hive_exit dismiss_jobs(struct apply *apply, const char *state, bool 
 
 /* ---- a run that was overtaken ---- */
 
-/* Waits for the task that the entry has now, if this run would wait for its own. Returns CONFLICT if that
- * task is missing or has ended, or if this run was to change the entry, which is still or again as before. */
+/* Waits for the task that the entry has now, if this run would wait for its own. Returns CONFLICT if a
+ * needed task is missing or has ended, or if this run was to change the entry, which is (again) as before. */
 static enum hive_exit follow_entry(struct apply *apply, size_t index)
 {
     const struct application_entry *entry = &apply->application.entries[index];
@@ -734,11 +747,11 @@ static enum hive_exit follow_entry(struct apply *apply, size_t index)
     struct hive_task task = hive_task_of(json);
     bool is_old_job = strcmp(task.id, hive_task_of(step->task).id) == 0;
     bool is_as_before = step->action != KEEP && (runs_once(json) ? is_old_job : is_alike(json, step->task));
-    bool has_failed = hive_task_is_finished(&task) && !hive_task_is(&task, "succeeded");
+    bool is_absent = !json || (hive_task_is_finished(&task) && !hive_task_is(&task, "succeeded"));
     snprintf(step->id, sizeof step->id, "%s", task.id);
     step->revision = 0;
-    step->is_ready = false;
-    if (!result && (!json || is_as_before || has_failed))
+    step->is_ready = is_absent;
+    if (!result && (is_absent ? !wants_no_instances(entry) : is_as_before))
         result = HIVE_EXIT_CONFLICT;
     else if (!result && is_awaited(apply, entry) && task.is_service == entry->is_service)
         result = await_entry(apply, index);

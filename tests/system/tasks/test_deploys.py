@@ -157,13 +157,27 @@ def test_an_apply_lets_a_migration_finish(shop):
     assert shop.migrations() == ["begin 1", "end 1", "begin 2", "end 2"]
 
 
+def test_the_good_file_takes_back_a_release_that_waits_for_its_first_migration(shop):
+    good = {"web": program(1)}
+    shop.apply(services=good)
+    first = shop.start(services={"web": program(2, depends_on=["migrate"])}, jobs=shop.migration(2))
+    await_(shop.migrations, "the migration runs")
+    second = shop.start(services=good)
+    assert "waiting for the running job migrate" in second.stdout.readline()
+    shop.finish_migrations()
+    await_end(second, 0)
+    first.wait(PATIENCE_S)
+    assert shop.versions("web") == [1]
+
+
 def test_the_named_command_ends_the_wait_for_a_migration(shop):
     first = shop.start("--wait", jobs=shop.migration(1))
     await_(shop.migrations, "the first migration runs")
     second = shop.start("--wait", jobs={"migrate": DONE})
     advice = re.search(r"'hive (.*?)'", await_line(second, "waiting for the running job"))
     do(shop.cluster, *advice[1].split())
-    assert "migrate: created" in await_end(second, 0)
+    await_end(second, 0)
+    assert shop.task("migrate")["exec"]["argv"] == DONE["command"]
     assert first.wait(PATIENCE_S) != 0
 
 
@@ -197,15 +211,20 @@ def test_of_two_healthy_applies_both_succeed_and_the_later_file_runs(shop, momen
 
 def test_an_apply_whose_slow_service_is_replaced_waits_for_the_later_one(shop):
     check = {"command": f"test -e {shop.folder}/go"}
-    first = shop.start("--wait", "--json", services={"web": program(1, check=check), "worker": program(1, depends_on=["web"])})
+
+    def services(version):
+        needs_web = program(version, depends_on=["web"])
+        return {"web": program(version, check=check), "worker": needs_web, "spare": {**needs_web, "replicas": 0}}
+
+    first = shop.start("--wait", "--json", services=services(1))
     await_line(first, "health check has not succeeded")
-    second = shop.start("--wait", services={"web": program(2, check=check), "worker": program(2, depends_on=["web"])})
+    second = shop.start("--wait", services=services(2))
     await_line(first, "changes nothing more")
     (shop.folder / "go").touch()
     output = await_end(first, 0)
     assert shop.task("worker")["running"] == 1
     report = json.loads(output[output.index("{"):])["tasks"]
-    assert [(task["name"], task["action"]) for task in report] == [("web", "create"), ("worker", "keep")]
+    assert [(task["name"], task["action"]) for task in report] == [("web", "create"), ("worker", "keep"), ("spare", "keep")]
     await_end(second, 0)
     assert shop.versions("web", "worker") == [2, 2]
 
