@@ -171,7 +171,9 @@ static void add_relations(struct ring *ring, const struct model *model, int at)
     node->is_cut_off = node->cuts && ring->count - lanes_size(node->cuts) < ring->needed;
 }
 
-/* Messages are drawn late, so their effects must be, too. */
+/* Marks the queens that have the write now, and those that know of its commit. Messages are drawn late, so
+ * their effects must be, too. A queen reports nothing about an entry that it has received before its restart,
+ * so its commit index decides then. */
 static void show_present_holders(struct ring *ring, const struct view *view)
 {
     const struct write_diagram *write = view->election.write;
@@ -181,6 +183,11 @@ static void show_present_holders(struct ring *ring, const struct view *view)
         count--;
     if (count > 0)
         show_holders(ring, write, &write->steps[count - 1]);
+    for (int i = 0; count > 0 && write->steps[count - 1].informed && i < ring->count; i++) {
+        const struct node *queen = view->model->nodes[i];
+        bool has_returned = queen->since_ms > write->begin_us / 1000;
+        ring->nodes[i].has_commit |= has_returned && queen->health.log_commit >= write->index;
+    }
     for (int i = 0; i < ring->message_count; i++)
         if (ring->messages[i].label == write->text)
             ring->nodes[ring->messages[i].to].has_entry = false;

@@ -128,6 +128,23 @@ TEST(a_write_takes_the_panel_and_the_replay_keys_until_the_next_election)
     assert_shows(scene, "ELECTION of term 3");
 }
 
+/* A queen reports nothing about an entry that it has received before its restart. */
+TEST(the_picture_takes_the_commit_of_a_restarted_queen_from_its_commit_index)
+{
+    write_at(scene, -5000, 1);
+    add_of_write(scene, -4990, 3, HIVE_EVENT_COMMITTED, 1, 1);
+    scene->model.nodes[1]->since_ms = FIXTURE_UNIX_MS - 4000;
+    go_to(scene, 0);
+    press(scene, "v");
+    assert_shows(scene, "REPLAY");
+    go_to(scene, 60000);
+    scene->model.nodes[1]->health.log_commit = 20;
+    assert_shows(scene, "x=1 in the log");
+    scene->model.nodes[1]->health.log_commit = 21;
+    assert_lacks(scene, "x=1 in the log");
+    assert_shows(scene, "x=1 committed");
+}
+
 TEST(many_writes_do_not_displace_an_election_from_the_story)
 {
     elect(scene);
