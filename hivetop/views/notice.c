@@ -72,7 +72,7 @@ static struct tip next_tip(const struct view *view)
         {can_write && !raft_log_drop(model, NULL, 1), leader,
          "press | and E to lose a write at a leader that is cut off"},
         {can_write && !model->slow && !has_tried[ACTION_SLOW_DOWN], leader,
-         "press W, v and E to watch a write travel in slow motion"},
+         "press W, v and E to watch a write in slow motion; W and v end that"},
         {is_well && !model->slow && !model->load.rate && !has_tried[ACTION_LOAD_LIGHT], NULL,
          "press O to start a load"},
         {true, NULL, NULL}};

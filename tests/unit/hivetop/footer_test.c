@@ -142,7 +142,7 @@ TEST(the_tips_end_when_all_was_tried)
     scene->ui.has_tried[ACTION_KILL] = scene->ui.has_tried[ACTION_WRITE] = true;
     assert_shows(scene, "Try it: press | and E");
     model_take_story(&scene->model, fixture_node(&scene->model, "q2"), &drop, 1);
-    assert_shows(scene, "Try it: press W, v and E");
+    assert_shows(scene, "Try it: press W, v and E to watch a write in slow motion; W and v end that.");
     scene->ui.has_tried[ACTION_SLOW_DOWN] = true;
     assert_shows(scene, "Try it: press O");
     scene->ui.has_tried[ACTION_LOAD_LIGHT] = true;
