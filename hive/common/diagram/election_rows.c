@@ -6,43 +6,41 @@
 
 #include "diagram/election.h"
 
-/* In a sentence: & the candidate, # the term, $ the votes that are needed, = the votes so far, ! the
- * reason. */
 /* clang-format off */
 static const struct scene_wording step_wordings[] = {
-    [ELECTION_STEP_DOWN]    = {LANES_SIGN_DOT, LANES_BAD, "@ has no majority and steps down", "@ steps down"},
-    [ELECTION_TRIGGER]      = {LANES_SIGN_DOT, LANES_ASKING, "@'s timeout runs out: no heartbeat", "@ times out"},
+    [ELECTION_STEP_DOWN]    = {LANES_SIGN_DOT, LANES_BAD, "{queen} has no majority and steps down", "{queen} steps down"},
+    [ELECTION_TRIGGER]      = {LANES_SIGN_DOT, LANES_ASKING, "{queen}'s timeout runs out: no heartbeat", "{queen} times out"},
     [ELECTION_HANDOVER]     = {LANES_SIGN_LEADER, LANES_LEADING,
-                               "@ hands the leadership to &", "@ hands over to &"},
+                               "{queen} hands the leadership to {candidate}", "{queen} hands over to {candidate}"},
     [ELECTION_PRE_VOTE]     = {LANES_SIGN_PRE_VOTE, LANES_PLAIN,
-                               "@ asks whether it could win (pre-vote)", "@ asks (pre-vote)"},
-    [ELECTION_WOULD_VOTE]   = {LANES_SIGN_YES, LANES_PLAIN, "@ would vote for &", "@ would vote for &"},
-    [ELECTION_WOULD_REFUSE] = {LANES_SIGN_NO, LANES_BAD, "@ refuse[s|] &: !", "no: !"},
+                               "{queen} asks whether it could win (pre-vote)", "{queen} asks (pre-vote)"},
+    [ELECTION_WOULD_VOTE]   = {LANES_SIGN_YES, LANES_PLAIN, "{queen} would vote for {candidate}", "{queen} would vote for {candidate}"},
+    [ELECTION_WOULD_REFUSE] = {LANES_SIGN_NO, LANES_BAD, "{queen} refuse[s|] {candidate}: {reason}", "no: {reason}"},
     [ELECTION_CANDIDATE]    = {LANES_SIGN_CANDIDATE, LANES_ASKING,
-                               "@ [runs in term #, votes for itself|vote for themselves]",
-                               "@ [is a candidate|are candidates]"},
-    [ELECTION_VOTE]         = {LANES_SIGN_YES, LANES_GOOD, "@ vote[s|] for &", "@ vote[s|] for &"},
-    [ELECTION_REFUSAL]      = {LANES_SIGN_NO, LANES_BAD, "@ refuse[s|] &: !", "no: !"},
+                               "{queen} [runs in term {term}, votes for itself|vote for themselves]",
+                               "{queen} [is a candidate|are candidates]"},
+    [ELECTION_VOTE]         = {LANES_SIGN_YES, LANES_GOOD, "{queen} vote[s|] for {candidate}", "{queen} vote[s|] for {candidate}"},
+    [ELECTION_REFUSAL]      = {LANES_SIGN_NO, LANES_BAD, "{queen} refuse[s|] {candidate}: {reason}", "no: {reason}"},
     [ELECTION_NOBODY_WON]   = {LANES_SIGN_NONE, LANES_BAD,
-                               "[no winner|split vote] in term #: nobody got $ votes",
-                               "[lost|split]: none got $"},
-    [ELECTION_LEADER]       = {LANES_SIGN_LEADER, LANES_LEADING, "@ wins and leads term #", "@ leads term #"},
+                               "[no winner|split vote] in term {term}: nobody got {needed} votes",
+                               "[lost|split]: none got {needed}"},
+    [ELECTION_LEADER]       = {LANES_SIGN_LEADER, LANES_LEADING, "{queen} wins and leads term {term}", "{queen} leads term {term}"},
     [ELECTION_NO_MAJORITY]  = {LANES_SIGN_NONE, LANES_BAD,
-                               "& tries in vain: = of $ needed votes", "only = of $ votes"},
+                               "{candidate} tries in vain: {votes} of {needed} needed votes", "only {votes} of {needed} votes"},
 };
 
 static const struct scene_wording connection_closed =
-    {LANES_SIGN_DOT, LANES_ASKING, "@ sees the leader's connection close", "connection closes"};
+    {LANES_SIGN_DOT, LANES_ASKING, "{queen} sees the leader's connection close", "connection closes"};
 static const struct scene_wording too_late =
-    {LANES_SIGN_NONE, LANES_BAD, "no winner in term #: votes came too late", "votes came too late"};
+    {LANES_SIGN_NONE, LANES_BAD, "no winner in term {term}: votes came too late", "votes came too late"};
 static const struct scene_wording late_vote =
-    {LANES_SIGN_YES, LANES_GOOD, "@ vote[s|] for &, which has won", "@ vote[s|] for &"};
+    {LANES_SIGN_YES, LANES_GOOD, "{queen} vote[s|] for {candidate}, which has won", "{queen} vote[s|] for {candidate}"};
 static const struct scene_wording vote_after_return =
-    {LANES_SIGN_YES, LANES_GOOD, "@ [is|are] back and vote[s|] for &", "@ vote[s|] late"};
+    {LANES_SIGN_YES, LANES_GOOD, "{queen} [is|are] back and vote[s|] for {candidate}", "{queen} vote[s|] late"};
 static const struct scene_wording outdated_vote =
-    {LANES_SIGN_YES, LANES_PLAIN, "@ vote[s|] for &, still in term #", "@ vote[s|] in term #"};
+    {LANES_SIGN_YES, LANES_PLAIN, "{queen} vote[s|] for {candidate}, still in term {term}", "{queen} vote[s|] in term {term}"};
 static const struct scene_wording refusal_of_several =
-    {LANES_SIGN_NO, LANES_BAD, "@ refuse[s|]: !", "no: !"};
+    {LANES_SIGN_NO, LANES_BAD, "{queen} refuse[s|]: {reason}", "no: {reason}"};
 
 static const char *const refusals[HIVE_REASONS] = {
     [HIVE_REASON_ALREADY_VOTED] = "already voted",
@@ -85,13 +83,14 @@ static const struct scene_wording *wording_of(const struct election *election,
 static void draw_step(struct election *election, const struct election_step *step)
 {
     const char *refusal = refusals[hive_reason_of(step->event)];
+    bool is_leaders_loss = step == election->steps && step->actors == election->old_leader;
     const struct scene_field fields[] = {
-        {'^', .text = step == election->steps && step->actors == election->old_leader ? ", the leader," : ""},
-        {'&', .text = step->candidate == LANES_NONE ? "" : election->lanes.names[step->candidate]},
-        {'#', .number = step->term},
-        {'$', .number = (uint64_t)election->needed},
-        {'=', .number = (uint64_t)step->votes},
-        {'!', .text = refusal ? refusal : step->event->reason},
+        {"{role}", .text = is_leaders_loss ? ", the leader," : ""},
+        {"{candidate}", .text = step->candidate == LANES_NONE ? "" : election->lanes.names[step->candidate]},
+        {"{term}", .number = step->term},
+        {"{needed}", .number = (uint64_t)election->needed},
+        {"{votes}", .number = (uint64_t)step->votes},
+        {"{reason}", .text = refusal ? refusal : step->event->reason},
         {0},
     };
     int64_t time_us = step->is_inferred ? LANES_NO_TIME : step->time_us - election->begin_us;

@@ -105,20 +105,20 @@ lanes_set scene_out_of_reach(const struct lanes_scene *scene, int from)
 
 /* clang-format off */
 static const struct scene_wording fault_wordings[HIVE_EVENT_KINDS] = {
-    [HIVE_EVENT_KILLED]     = {LANES_SIGN_DOWN,   LANES_BAD,    "@^ is killed", "@ is killed"},
-    [HIVE_EVENT_TERMINATED] = {LANES_SIGN_DOWN,   LANES_BAD,    "@^ is stopped", "@ is stopped"},
-    [HIVE_EVENT_DIED]       = {LANES_SIGN_DOWN,   LANES_BAD,    "@^ goes down", "@ goes down"},
-    [HIVE_EVENT_PAUSED]     = {LANES_SIGN_PAUSED, LANES_ASLEEP, "@^ is paused", "@ is paused"},
-    [HIVE_EVENT_RESUMED]    = {LANES_SIGN_DOT,    LANES_GOOD,   "@ is resumed", ""},
-    [HIVE_EVENT_RUN]        = {LANES_SIGN_DOT,    LANES_GOOD,   "@ is started", ""},
-    [HIVE_EVENT_CUT]        = {LANES_SIGN_CUT,    LANES_BAD,    "links of @ are cut", "links are cut"},
-    [HIVE_EVENT_DELAYED]    = {LANES_SIGN_CUT,    LANES_ASKING, "links of @ are delayed", "links are delayed"},
-    [HIVE_EVENT_LOSSY]      = {LANES_SIGN_CUT,    LANES_ASKING, "links of @ lose packets", "links lose packets"},
+    [HIVE_EVENT_KILLED]     = {LANES_SIGN_DOWN,   LANES_BAD,    "{queen}{role} is killed", "{queen} is killed"},
+    [HIVE_EVENT_TERMINATED] = {LANES_SIGN_DOWN,   LANES_BAD,    "{queen}{role} is stopped", "{queen} is stopped"},
+    [HIVE_EVENT_DIED]       = {LANES_SIGN_DOWN,   LANES_BAD,    "{queen}{role} goes down", "{queen} goes down"},
+    [HIVE_EVENT_PAUSED]     = {LANES_SIGN_PAUSED, LANES_ASLEEP, "{queen}{role} is paused", "{queen} is paused"},
+    [HIVE_EVENT_RESUMED]    = {LANES_SIGN_DOT,    LANES_GOOD,   "{queen} is resumed", ""},
+    [HIVE_EVENT_RUN]        = {LANES_SIGN_DOT,    LANES_GOOD,   "{queen} is started", ""},
+    [HIVE_EVENT_CUT]        = {LANES_SIGN_CUT,    LANES_BAD,    "links of {queen} are cut", "links are cut"},
+    [HIVE_EVENT_DELAYED]    = {LANES_SIGN_CUT,    LANES_ASKING, "links of {queen} are delayed", "links are delayed"},
+    [HIVE_EVENT_LOSSY]      = {LANES_SIGN_CUT,    LANES_ASKING, "links of {queen} lose packets", "links lose packets"},
     [HIVE_EVENT_HEALED]     = {LANES_SIGN_NONE,   LANES_GOOD,   "links are healed", ""},
 };
 
 static const struct scene_wording partition =
-    {LANES_SIGN_CUT, LANES_BAD, "@^ [is|are] cut off", "@ [is|are] cut off"};
+    {LANES_SIGN_CUT, LANES_BAD, "{queen}{role} [is|are] cut off", "{queen} [is|are] cut off"};
 /* clang-format on */
 
 const struct scene_wording *scene_fault_wording(const struct hive_event *fault, lanes_set victims,
@@ -138,12 +138,14 @@ static void append_names(struct hive_buffer *text, const struct lanes *lanes, la
             hive_buffer_format(text, "%s%s", count++ ? ", " : "", lanes->names[lane]);
 }
 
-static void append_field(struct hive_buffer *text, const struct scene_field *field, char sign)
+/* Appends the value of the field with that name, or else the `length` bytes of `part` themselves. */
+static void append_part(struct hive_buffer *text, const struct scene_field *field, const char *part,
+                        size_t length)
 {
-    while (field->sign && field->sign != sign)
+    while (field->name && strncmp(field->name, part, length) != 0)
         field++;
-    if (!field->sign)
-        hive_buffer_append(text, &sign, 1);
+    if (!field->name)
+        hive_buffer_append(text, part, length);
     else if (field->text)
         hive_buffer_append_text(text, field->text);
     else
@@ -157,13 +159,15 @@ struct lanes_row *scene_add_row(struct lanes *lanes, int64_t time_us, const stru
     for (int is_brief = 0; is_brief < 2; is_brief++) {
         struct hive_buffer text = {0};
         bool is_plural = lanes_size(actors) > 1, is_skipped = false;
-        for (const char *at = is_brief ? wording->brief : wording->text; *at; at++) {
+        size_t length; /* of the next part: a name in braces, or one character */
+        for (const char *at = is_brief ? wording->brief : wording->text; *at; at += length) {
+            length = *at == '{' ? strcspn(at, "}") + 1 : 1;
             if (strchr("[|]", *at))
                 is_skipped = *at == (is_plural ? '[' : '|');
-            else if (!is_skipped && *at == '@')
+            else if (!is_skipped && strncmp(at, "{queen}", length) == 0)
                 append_names(&text, lanes, actors, is_brief);
             else if (!is_skipped)
-                append_field(&text, fields, *at);
+                append_part(&text, fields, at, length);
         }
         snprintf(is_brief ? row->brief : row->text, LANES_TEXT_BYTES, "%s", text.data ? text.data : "");
         hive_buffer_finish(&text);

@@ -31,22 +31,23 @@ lanes_set scene_cut_off(const struct lanes_scene *scene, int queens, int needed)
 /* Those that a message of that lane does not reach. */
 lanes_set scene_out_of_reach(const struct lanes_scene *scene, int from);
 
-/* In a sentence, @ stands for the actors, and [singular|plural] follows their number. */
+/* How a step is drawn and described; `brief` is for narrow screens. In both sentences, {queen} stands for the
+ * names of the actors, [singular|plural] follows their number, and any other name in braces is a field. */
 struct scene_wording {
     enum lanes_sign sign;
     enum lanes_tone tone;
     const char *text, *brief;
 };
 
-/* What another sign in a sentence stands for: the text or, without one, the number. Zeroed, it ends a
- * list. */
+/* What a name such as "{term}" stands for in a sentence: the text or, without one, the number. A zeroed field
+ * ends a list. */
 struct scene_field {
-    char sign;
+    const char *name;
     const char *text;
     uint64_t number;
 };
 
-/* It has the field ^, for a remark about the victims. */
+/* Returns the wording of a fault. Its sentence needs the field {role}: ", the leader," or nothing. */
 const struct scene_wording *scene_fault_wording(const struct hive_event *fault, lanes_set victims,
                                                 lanes_set cut_off);
 

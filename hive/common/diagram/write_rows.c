@@ -5,41 +5,39 @@
 #include "base/reason.h"
 #include "diagram/write.h"
 
-/* In a sentence: & the sender of the message, $ its receiver, * the write, # the
- * index, ~ the term, = the copies so far, % the voters, < and > the event's `from` and `to`, ! its reason. */
 /* clang-format off */
 static const struct scene_wording wordings[WRITE_STEP_KINDS] = {
-    [WRITE_REQUEST]    = {LANES_SIGN_NONE,   LANES_PLAIN,   "the client sends * to @", "* to @"},
-    [WRITE_REDIRECT]   = {LANES_SIGN_DOT,    LANES_PLAIN,   "@ does not lead, and redirects it", "@ redirects it"},
-    [WRITE_APPEND]     = {LANES_SIGN_ENTRY,  LANES_ASKING,  "@ appends it to its log as entry #", "@ appends entry #"},
-    [WRITE_STEP_DOWN]  = {LANES_SIGN_DOT,    LANES_BAD,     "@ steps down", ""},
-    [WRITE_NEW_LEADER] = {LANES_SIGN_LEADER, LANES_LEADING, "@ is elected for term ~", "@ leads term ~"},
-    [WRITE_BEHIND]     = {LANES_SIGN_DOT,    LANES_PLAIN,   "@ answers; $ guesses next index <", "@: guess next <"},
-    [WRITE_MISMATCH]   = {LANES_SIGN_NO,     LANES_BAD,     "@'s log does not match: next index <", "@ rejects: next <"},
-    [WRITE_SEND]       = {LANES_SIGN_NONE,   LANES_LEADING, "& sends [a copy|copies] to @", "& sends [a copy|copies]"},
-    [WRITE_REPLACE]    = {LANES_SIGN_NO,     LANES_BAD,     "@ replaces * with the leader's entries", "@ replaces *"},
-    [WRITE_COPY]       = {LANES_SIGN_YES,    LANES_GOOD,    "@ [has|have] it on disk: = of %", "= of % have it"},
-    [WRITE_CAUGHT_UP]  = {LANES_SIGN_YES,    LANES_GOOD,    "@ has caught up: match index >", "@: match >"},
-    [WRITE_COMMIT]     = {LANES_SIGN_LEADER, LANES_LEADING, "= of %: committed, as a majority has it", "= of %: committed"},
-    [WRITE_LATE_COMMIT] = {LANES_SIGN_LEADER, LANES_LEADING, "@ commits its own entry, and # with it", "@ commits # indirectly"},
-    [WRITE_SUCCESS]    = {LANES_SIGN_YES,    LANES_GOOD,    "@ answers the client: success", "@: success"},
-    [WRITE_REFUSAL]    = {LANES_SIGN_NO,     LANES_BAD,     "@ does not take it: !", "no: !"},
-    [WRITE_UNKNOWN]    = {LANES_SIGN_DOT,    LANES_ASKING,  "@ answers \"unknown\", not \"success\"", "@: outcome unknown"},
-    [WRITE_LEARN]      = {LANES_SIGN_NONE,   LANES_LEADING, "&'s next message says: # is committed", "& reports the commit"},
+    [WRITE_REQUEST]    = {LANES_SIGN_NONE,   LANES_PLAIN,   "the client sends {write} to {queen}", "{write} to {queen}"},
+    [WRITE_REDIRECT]   = {LANES_SIGN_DOT,    LANES_PLAIN,   "{queen} does not lead, and redirects it", "{queen} redirects it"},
+    [WRITE_APPEND]     = {LANES_SIGN_ENTRY,  LANES_ASKING,  "{queen} appends it to its log as entry {index}", "{queen} appends entry {index}"},
+    [WRITE_STEP_DOWN]  = {LANES_SIGN_DOT,    LANES_BAD,     "{queen} steps down", ""},
+    [WRITE_NEW_LEADER] = {LANES_SIGN_LEADER, LANES_LEADING, "{queen} is elected for term {term}", "{queen} leads term {term}"},
+    [WRITE_BEHIND]     = {LANES_SIGN_DOT,    LANES_PLAIN,   "{queen} answers; {receiver} guesses next index {next}", "{queen}: guess next {next}"},
+    [WRITE_MISMATCH]   = {LANES_SIGN_NO,     LANES_BAD,     "{queen}'s log does not match: next index {next}", "{queen} rejects: next {next}"},
+    [WRITE_SEND]       = {LANES_SIGN_NONE,   LANES_LEADING, "{sender} sends [a copy|copies] to {queen}", "{sender} sends [a copy|copies]"},
+    [WRITE_REPLACE]    = {LANES_SIGN_NO,     LANES_BAD,     "{queen} replaces {write} with the leader's entries", "{queen} replaces {write}"},
+    [WRITE_COPY]       = {LANES_SIGN_YES,    LANES_GOOD,    "{queen} [has|have] it on disk: {copies} of {voters}", "{copies} of {voters} have it"},
+    [WRITE_CAUGHT_UP]  = {LANES_SIGN_YES,    LANES_GOOD,    "{queen} has caught up: match index {match}", "{queen}: match {match}"},
+    [WRITE_COMMIT]     = {LANES_SIGN_LEADER, LANES_LEADING, "{copies} of {voters}: committed, as a majority has it", "{copies} of {voters}: committed"},
+    [WRITE_LATE_COMMIT] = {LANES_SIGN_LEADER, LANES_LEADING, "{queen} commits its own entry, and {index} with it", "{queen} commits {index} indirectly"},
+    [WRITE_SUCCESS]    = {LANES_SIGN_YES,    LANES_GOOD,    "{queen} answers the client: success", "{queen}: success"},
+    [WRITE_REFUSAL]    = {LANES_SIGN_NO,     LANES_BAD,     "{queen} does not take it: {reason}", "no: {reason}"},
+    [WRITE_UNKNOWN]    = {LANES_SIGN_DOT,    LANES_ASKING,  "{queen} answers \"unknown\", not \"success\"", "{queen}: outcome unknown"},
+    [WRITE_LEARN]      = {LANES_SIGN_NONE,   LANES_LEADING, "{sender}'s next message says: {index} is committed", "{sender} reports the commit"},
     [WRITE_LOST]       = {LANES_SIGN_NONE,   LANES_ASKING,
-                          "Nobody was lied to: without a majority, * got no success.", "No majority, so no success."},
+                          "Nobody was lied to: without a majority, {write} got no success.", "No majority, so no success."},
 };
 
 static const struct scene_wording lost_majority =
-    {LANES_SIGN_DOT, LANES_BAD, "@ has no majority and steps down", "@ steps down"};
+    {LANES_SIGN_DOT, LANES_BAD, "{queen} has no majority and steps down", "{queen} steps down"};
 static const struct scene_wording lost_copies =
-    {LANES_SIGN_NONE, LANES_BAD, "& sends it, but no copy is confirmed", "no copy is confirmed"};
+    {LANES_SIGN_NONE, LANES_BAD, "{sender} sends it, but no copy is confirmed", "no copy is confirmed"};
 static const struct scene_wording uncounted_copy =
-    {LANES_SIGN_YES, LANES_GOOD, "@ [has|have] entry # on disk", "@ [has|have] it"};
+    {LANES_SIGN_YES, LANES_GOOD, "{queen} [has|have] entry {index} on disk", "{queen} [has|have] it"};
 static const struct scene_wording uncounted_commit =
-    {LANES_SIGN_LEADER, LANES_LEADING, "@, as the leader, commits entry #", "@ commits it"};
+    {LANES_SIGN_LEADER, LANES_LEADING, "{queen}, as the leader, commits entry {index}", "{queen} commits it"};
 static const struct scene_wording no_answer =
-    {LANES_SIGN_SILENT, LANES_ASKING, "no answer from @: outcome unknown", "outcome unknown"};
+    {LANES_SIGN_SILENT, LANES_ASKING, "no answer from {queen}: outcome unknown", "outcome unknown"};
 /* clang-format on */
 
 static const struct scene_wording *wording_of(const struct write_step *step, lanes_set cut_off)
@@ -65,17 +63,17 @@ static void draw_step(struct write_diagram *write, const struct write_step *step
     lanes_set cut_off = scene_cut_off(&step->scene, write->queens, write->needed);
     bool is_early = step->kind == WRITE_FAULT && event->time_us <= write->begin_us;
     const struct scene_field fields[] = {
-        {'^', .text = step->actors == step->scene.leaders ? ", the leader," : ""},
-        {'&', .text = step->senders ? write->lanes.names[lanes_first(step->senders)] : "?"},
-        {'$', .text = step->reached ? write->lanes.names[lanes_first(step->reached)] : "?"},
-        {'*', .text = write->text},
-        {'#', .number = write->index},
-        {'~', .number = event->term},
-        {'=', .number = (uint64_t)step->copies},
-        {'%', .number = (uint64_t)write->voters},
-        {'<', .number = event->from},
-        {'>', .number = event->to},
-        {'!', .text = event->reason},
+        {"{role}", .text = step->actors == step->scene.leaders ? ", the leader," : ""},
+        {"{sender}", .text = step->senders ? write->lanes.names[lanes_first(step->senders)] : "?"},
+        {"{receiver}", .text = step->reached ? write->lanes.names[lanes_first(step->reached)] : "?"},
+        {"{write}", .text = write->text},
+        {"{index}", .number = write->index},
+        {"{term}", .number = event->term},
+        {"{copies}", .number = (uint64_t)step->copies},
+        {"{voters}", .number = (uint64_t)write->voters},
+        {"{next}", .number = event->from},
+        {"{match}", .number = event->to},
+        {"{reason}", .text = event->reason},
         {0},
     };
     int64_t time_us = is_early || step->kind == WRITE_LOST ? LANES_NO_TIME : step->time_us - write->begin_us;
