@@ -59,11 +59,6 @@ static struct lanes_glyph glyph_of(const struct shape *shape, bool unicode)
     return (struct lanes_glyph){unicode ? shape->unicode : shape->ascii, shape->tone};
 }
 
-struct lanes_glyph lanes_sign_glyph(enum lanes_sign sign, bool unicode)
-{
-    return glyph_of(&signs[sign], unicode);
-}
-
 void lanes_finish(struct lanes *lanes)
 {
     free(lanes->rows);
@@ -239,7 +234,7 @@ void lanes_draw(const struct lanes_row *row, const struct lanes_layout *layout, 
     assert(progress >= 0 && progress <= 1 && layout->lanes_columns <= LANES_GLYPHS);
     struct pen pen = {glyphs, row->tone, progress, unicode};
     for (int i = 0; i < layout->lanes_columns; i++)
-        glyphs[i] = lanes_sign_glyph(LANES_SIGN_NONE, unicode);
+        glyphs[i] = glyph_of(&signs[LANES_SIGN_NONE], unicode);
     for (int lane = 0; lane < LANES_MAX; lane++)
         if (layout->shown & LANES_BIT(lane))
             glyphs[lanes_offset(layout, lane)] = glyph_of(&lines[row->lines[lane]], unicode);
@@ -250,9 +245,9 @@ void lanes_draw(const struct lanes_row *row, const struct lanes_layout *layout, 
             continue;
         struct lanes_glyph *glyph = &glyphs[lanes_offset(layout, lane)];
         if (row->signs[lane])
-            *glyph = lanes_sign_glyph(row->signs[lane], unicode);
+            *glyph = glyph_of(&signs[row->signs[lane]], unicode);
         else if (row->senders & LANES_BIT(lane))
-            *glyph = lanes_sign_glyph(LANES_SIGN_DOT, unicode);
+            *glyph = glyph_of(&signs[LANES_SIGN_DOT], unicode);
         else if (row->receivers & LANES_BIT(lane) && glyph->text == glyph_of(&shaft, unicode).text)
             glyph->text = glyph_of(&crossing, unicode).text; /* the arrow goes on to another receiver */
         else if (row->receivers & LANES_BIT(lane))

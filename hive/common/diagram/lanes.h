@@ -139,7 +139,6 @@ const char *lanes_label(const struct lanes *lanes, const struct lanes_layout *la
 void lanes_draw(const struct lanes_row *row, const struct lanes_layout *layout, double progress, bool unicode,
                 struct lanes_glyph glyphs[LANES_GLYPHS]);
 
-struct lanes_glyph lanes_sign_glyph(enum lanes_sign sign, bool unicode);
 const char *lanes_text(const struct lanes_row *row, const struct lanes_layout *layout);
 
 /* "8.9 ms", "312 ms", "4.20 s"; empty for LANES_NO_TIME. */
