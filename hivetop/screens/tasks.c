@@ -270,20 +270,21 @@ static unsigned mouse(const struct press *press, enum tag_kind tag)
 
 /* ---- the table ---- */
 
-/* In the order of the table below. */
-enum { ID, STATE, RESULT, DRONE, ATTEMPT, AGE, TOOK, CPU, MEMORY, TEXT };
+/* The columns, from left to right. */
+enum { ID, STATE, RESULT, DRONE, ATTEMPT, AGE, TOOK, CPU, MEMORY, TEXT, FIELDS };
 
-static const struct column columns[] = {{"TASK", 8, 20, 0, false, SORT_COUNT, NULL},
-                                        {"STATE", 9, 9, 0, false, SORT_COUNT, NULL},
-                                        {"EXIT", 7, 7, 1, false, SORT_COUNT, NULL},
-                                        {"DRONE", 6, 12, 3, false, SORT_COUNT, NULL},
-                                        {"TRY", 3, 3, 5, true, SORT_COUNT, NULL},
-                                        {"AGE", 4, 4, 2, true, SORT_COUNT, NULL},
-                                        {"TOOK", 6, 6, 4, true, SORT_COUNT, NULL},
-                                        {"CPU", 5, 5, 2, true, SORT_COUNT, NULL},
-                                        {"MEM", 4, 4, 2, true, SORT_COUNT, NULL},
-                                        {"TEXT", 20, 4096, 0, false, SORT_COUNT, NULL},
-                                        {0}};
+static const struct column columns[FIELDS + 1] = {
+    [ID] = {"TASK", 8, 20, 0, false, SORT_COUNT, NULL},
+    [STATE] = {"STATE", 9, 9, 0, false, SORT_COUNT, NULL},
+    [RESULT] = {"EXIT", 7, 7, 1, false, SORT_COUNT, NULL},
+    [DRONE] = {"DRONE", 6, 12, 3, false, SORT_COUNT, NULL},
+    [ATTEMPT] = {"TRY", 3, 3, 5, true, SORT_COUNT, NULL},
+    [AGE] = {"AGE", 4, 4, 2, true, SORT_COUNT, NULL},
+    [TOOK] = {"TOOK", 6, 6, 4, true, SORT_COUNT, NULL},
+    [CPU] = {"CPU", 5, 5, 2, true, SORT_COUNT, NULL},
+    [MEMORY] = {"MEM", 4, 4, 2, true, SORT_COUNT, NULL},
+    [TEXT] = {"TEXT", 20, 4096, 0, false, SORT_COUNT, NULL},
+};
 
 /* The time that the drone has taken so far; negative: the task was not assigned. */
 static int64_t took_ms(const struct task *task, int64_t unix_ms)

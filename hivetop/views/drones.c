@@ -95,26 +95,26 @@ static void fill_heartbeat(const struct view *view, const struct node *node, int
     field->style = drone && drone->state != HIVE_DRONE_HEALTHY ? STYLE_WARNING : STYLE_NORMAL;
 }
 
+/* The columns, from left to right. */
+enum { MARK, NAME, STATE, SLOTS, RUNS, CPU, MEM, ENDED, FAILED, HEARTBEAT, RTT, FIELDS };
+
 /* clang-format off */
-static const struct column columns[] = {
-    {"",          1, 1,    0, false, SORT_COUNT,     view_fill_mark},
-    {"",          2, 2,    0, false, SORT_NAME,      view_fill_name},
-    {"",          10, 10,  0, false, SORT_STATE,     fill_state},
-    {"SLOTS",     5, 8,    3, false, SORT_LOAD,      fill_load},
-    {"RUNS",      20, 200, 2, false, SORT_COUNT,     fill_tasks},
-    {"CPU",       5, 5,    6, true,  SORT_CPU,       view_fill_cpu},
-    {"MEM",       4, 4,    7, true,  SORT_MEMORY,    view_fill_memory},
-    {"ENDED",     5, 8,    5, true,  SORT_DONE,      fill_done},
-    {"FAILED",    6, 8,    4, true,  SORT_FAILED,    fill_failed},
-    {"HEARTBEAT", 9, 9,    8, true,  SORT_HEARTBEAT, fill_heartbeat},
-    {"RTT",       5, 6,    9, true,  SORT_RTT,       view_fill_round_trip},
-    {0},
+static const struct column columns[FIELDS + 1] = {
+    [MARK]      = {"",          1, 1,    0, false, SORT_COUNT,     view_fill_mark},
+    [NAME]      = {"",          2, 2,    0, false, SORT_NAME,      view_fill_name},
+    [STATE]     = {"",          10, 10,  0, false, SORT_STATE,     fill_state},
+    [SLOTS]     = {"SLOTS",     5, 8,    3, false, SORT_LOAD,      fill_load},
+    [RUNS]      = {"RUNS",      20, 200, 2, false, SORT_COUNT,     fill_tasks},
+    [CPU]       = {"CPU",       5, 5,    6, true,  SORT_CPU,       view_fill_cpu},
+    [MEM]       = {"MEM",       4, 4,    7, true,  SORT_MEMORY,    view_fill_memory},
+    [ENDED]     = {"ENDED",     5, 8,    5, true,  SORT_DONE,      fill_done},
+    [FAILED]    = {"FAILED",    6, 8,    4, true,  SORT_FAILED,    fill_failed},
+    [HEARTBEAT] = {"HEARTBEAT", 9, 9,    8, true,  SORT_HEARTBEAT, fill_heartbeat},
+    [RTT]       = {"RTT",       5, 6,    9, true,  SORT_RTT,       view_fill_round_trip},
 };
 /* clang-format on */
 
-_Static_assert(sizeof columns / sizeof *columns - 1 <= TABLE_COLUMNS, "raise TABLE_COLUMNS");
-
-#define NAME 1 /* the index of that column */
+_Static_assert(FIELDS <= TABLE_COLUMNS, "raise TABLE_COLUMNS");
 
 bool view_is_idle_drone(const struct view *view, const struct node *node)
 {
@@ -153,7 +153,7 @@ void view_drones(const struct view *view, struct cells *cells, struct area area)
         return;
     if (view->panels.has_drones_in_line)
         draw_idle(view, cells, view_below(area, MIN(area.rows, 1 + view->rows[UI_PANEL_DRONES].count)));
-    struct column own[sizeof columns / sizeof *columns];
+    struct column own[FIELDS + 1];
     struct place places[TABLE_COLUMNS];
     char title[64];
     memcpy(own, columns, sizeof columns);

@@ -47,40 +47,40 @@ static void fill_behind(const struct view *view, const struct node *node, int wi
 }
 
 /* clang-format off */
-static const struct column columns[] = {
-    {"",        1, 1,   0, false, SORT_COUNT,   view_fill_mark},
-    {"",        2, 2,   0, false, SORT_NAME,    view_fill_name},
-    {"",        10, 10, 0, false, SORT_STATE,   view_fill_role},
-    {"TERM",    5, 5,   2, true,  SORT_TERM,    fill_term},
-    {"LAST",    6, 6,   5, true,  SORT_LAST,    fill_last},
-    {"COMMIT",  6, 6,   4, true,  SORT_COMMIT,  fill_commit},
-    {"APPLIED", 7, 7,   8, true,  SORT_APPLIED, fill_applied},
-    {"BEHIND",  6, 6,   3, true,  SORT_LAG,     fill_behind},
-    {"CPU",     4, 4,   6, true,  SORT_CPU,     view_fill_cpu},
-    {"MEM",     4, 4,   7, true,  SORT_MEMORY,  view_fill_memory},
-    {"STORE",   5, 5,  12, true,  SORT_DATA,    view_fill_data},
-    {"SYNC",    5, 5,  11, true,  SORT_SYNC,    view_fill_sync},
-    {"RTT",     5, 6,  10, true,  SORT_RTT,     view_fill_round_trip},
-    {"NOTE",    14, 14, 9, false, SORT_COUNT,   view_fill_note},
-    {"",        0, 0,   0, false, SORT_COUNT,   NULL}, /* the timeline */
-    {0},
+/* The columns, from left to right. */
+enum { MARK, NAME, ROLE, TERM, LAST, COMMIT, APPLIED, BEHIND, CPU, MEM, DATA, SYNC, RTT, NOTE, TIMELINE,
+       FIELDS };
+
+static const struct column columns[FIELDS + 1] = {
+    [MARK]     = {"",        1, 1,   0, false, SORT_COUNT,   view_fill_mark},
+    [NAME]     = {"",        2, 2,   0, false, SORT_NAME,    view_fill_name},
+    [ROLE]     = {"",        10, 10, 0, false, SORT_STATE,   view_fill_role},
+    [TERM]     = {"TERM",    5, 5,   2, true,  SORT_TERM,    fill_term},
+    [LAST]     = {"LAST",    6, 6,   5, true,  SORT_LAST,    fill_last},
+    [COMMIT]   = {"COMMIT",  6, 6,   4, true,  SORT_COMMIT,  fill_commit},
+    [APPLIED]  = {"APPLIED", 7, 7,   8, true,  SORT_APPLIED, fill_applied},
+    [BEHIND]   = {"BEHIND",  6, 6,   3, true,  SORT_LAG,     fill_behind},
+    [CPU]      = {"CPU",     4, 4,   6, true,  SORT_CPU,     view_fill_cpu},
+    [MEM]      = {"MEM",     4, 4,   7, true,  SORT_MEMORY,  view_fill_memory},
+    [DATA]     = {"STORE",   5, 5,  12, true,  SORT_DATA,    view_fill_data},
+    [SYNC]     = {"SYNC",    5, 5,  11, true,  SORT_SYNC,    view_fill_sync},
+    [RTT]      = {"RTT",     5, 6,  10, true,  SORT_RTT,     view_fill_round_trip},
+    [NOTE]     = {"NOTE",    14, 14, 9, false, SORT_COUNT,   view_fill_note},
+    [TIMELINE] = {"",        0, 0,   0, false, SORT_COUNT,   NULL},
 };
 /* clang-format on */
 
-_Static_assert(sizeof columns / sizeof *columns - 1 <= TABLE_COLUMNS, "raise TABLE_COLUMNS");
-
-/* The indexes of these columns. */
-enum { NAME = 1, LAST = 4, APPLIED = 6, DATA = 10, SYNC = 11, NOTE = 13, TIMELINE = 14 };
+_Static_assert(FIELDS <= TABLE_COLUMNS, "raise TABLE_COLUMNS");
 
 /* The features of the system without which a column is left out. */
-static const unsigned needs[] = {
+static const unsigned needs[FIELDS] = {
     [LAST] = SYSTEM_LAST_INDEX, [DATA] = SYSTEM_DURABILITY, [SYNC] = SYSTEM_DURABILITY};
 
 void view_queens(const struct view *view, struct cells *cells, struct area area)
 {
     if (area.rows < 1)
         return;
-    struct column own[sizeof columns / sizeof *columns];
+    struct column own[FIELDS + 1];
     struct place places[TABLE_COLUMNS];
     char title[64];
     memcpy(own, columns, sizeof columns);
@@ -96,7 +96,7 @@ void view_queens(const struct view *view, struct cells *cells, struct area area)
         own[NOTE].min = own[NOTE].max = 0;
     own[TIMELINE].min = area.columns / 3;
     own[TIMELINE].max = area.columns;
-    for (size_t i = 0; i < sizeof needs / sizeof *needs; i++)
+    for (int i = 0; i < FIELDS; i++)
         if (!hive_system_has(model_system(view->model), needs[i]))
             own[i].min = own[i].max = 0;
     view_choose_columns(view, UI_PANEL_QUEENS, own);

@@ -217,8 +217,6 @@ void view_table(const struct view *view, struct cells *cells, struct area area, 
     for (int i = 0; (node = view_row(view, panel, i)); i++, row++) {
         table_row(cells, columns, places, area.column + 1, row, view, node);
         cells_tag(cells, area.column, row, area.columns, TAG(TAG_NODE, place_in_model(view->model, node)));
-        if (ui_is_marked(view->ui, node)) /* in the blank before the name */
-            cells_draw(cells, area.column + places[1].start, row, STYLE_WARNING, L'+');
         if (node == view->selected && !view->ui->is_print_out) {
             cells_put(cells, area.column, row, 1, STYLE_NORMAL, ">");
             cells_mark(cells, area.column, row, area.columns);
@@ -395,6 +393,8 @@ static void table_row(struct cells *cells, const struct column *columns, const s
                       int column, int row, const struct view *view, const struct node *node)
 {
     for (int i = 0; columns[i].title; i++) {
+        if (columns[i].sort == SORT_NAME && ui_is_marked(view->ui, node)) /* in the blank before the name */
+            cells_draw(cells, column + places[i].start - 1, row, STYLE_WARNING, L'+');
         if (!places[i].width || !columns[i].fill)
             continue;
         struct field field = {.style = STYLE_NORMAL};
