@@ -2,7 +2,6 @@
 #include "model/last_election.h"
 
 #include <stdio.h>
-#include <string.h>
 
 #include "client/story.h"
 

@@ -1,7 +1,6 @@
 /* What the user does: actions on nodes and tasks, their outcomes, and notes. */
 #include <stdarg.h>
 #include <stdio.h>
-#include <string.h>
 
 #include "model/action.h"
 #include "model/model_private.h"
