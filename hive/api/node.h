@@ -119,6 +119,17 @@ struct node_config {
     char labels[HIVE_LABELS_BYTES];
 };
 
+/* The recent runs of hive apply, as a leader keeps them: see applies.c. */
+struct applies {
+    /* The last report of each run, oldest first; owned. NULL before the first one. */
+    struct cJSON *reports;
+    /* The term in which they were received, and when the first one was (monotonic). */
+    uint64_t term;
+    int64_t since_ms;
+    /* Of the runs that have begun in that term. */
+    int count;
+};
+
 /* The context of all handlers. */
 struct node {
     const struct node_config *config;
@@ -136,6 +147,7 @@ struct node {
     struct sweeper *sweeper;
     struct forwarder *forwarder;
     struct project_fetches *fetches;
+    struct applies applies;
     /* Drones whose registration is being written: see drones.c. */
     LIST_HEAD(, registration) registrations;
     /* Commands that read values for clients without the token: see answer_propose_reading. */

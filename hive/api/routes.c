@@ -83,6 +83,8 @@ const struct hive_route node_routes[] = {
      "These addresses for the HTTP provider of Traefik"},
     {"GET", "/services/prometheus", handle_list_prometheus_targets, HIVE_ACCESS_PUBLIC, 0,
      "These addresses for the HTTP discovery of Prometheus"},
+    {"POST", "/applies", handle_report_apply, HIVE_ACCESS_TOKEN, 4 * (size_t)HIVE_SMALL_BODY_BYTES,
+     "Reports a run of hive apply, and lists the other runs for its application"},
     {"GET", "/data", handle_list_data, HIVE_ACCESS_PUBLIC, 0, "Lists the lasting directories of services"},
     {"POST", "/data/confirm", handle_confirm_data, HIVE_ACCESS_TOKEN, HIVE_SMALL_BODY_BYTES,
      "Lets a restored cluster create directories for data that no drone reports"},

@@ -52,6 +52,7 @@ void handle_send_input(struct hive_request *request, void *context);
 void handle_list_services(struct hive_request *request, void *context);
 void handle_list_traefik_services(struct hive_request *request, void *context);
 void handle_list_prometheus_targets(struct hive_request *request, void *context);
+void handle_report_apply(struct hive_request *request, void *context);
 void handle_list_data(struct hive_request *request, void *context);
 void handle_get_data(struct hive_request *request, void *context);
 void handle_hold_data(struct hive_request *request, void *context);

@@ -457,11 +457,6 @@ static void show_task(struct hive_request *request, const struct node *node, con
     append_task(&json, node, fsm, &task, clock, document);
     if (task.is_service)
         append_revisions(&json, &task, clock);
-    if (hive_request_query(request, "applying") && hive_request_has_token(request))
-        controller_renew_awaited(node->controller, task.application);
-    bool is_job = *task.application && !task.is_service && !task.service && !task.schedule;
-    if (is_job && !fsm_task_is_finished(task.state) && controller_is_awaited(node->controller, number))
-        hive_buffer_append_text(&json, ",\"awaited\":true");
     /* Environment variables often contain secrets. */
     if (task.spec.size && hive_request_has_token(request))
         hive_buffer_format(&json, ",\"%s\":%.*s", task.kind, (int)task.spec.size, task.spec.data);

@@ -264,8 +264,7 @@ static int64_t request_ms(const struct cli *cli)
 
 static struct hive_call complete_call(const struct cli *cli, struct hive_call call)
 {
-    if (cli->key)
-        call.key = cli->key;
+    call.key = cli->key;
     call.timeout_ms = request_ms(cli);
     return call;
 }

@@ -34,8 +34,6 @@ struct cli {
     bool has_fallback;
     /* It waits for a task that does not need the queens, so requests are repeated until there is a leader. */
     bool is_patient;
-    /* It is a run of hive apply that waits, and reports that with each request for a task. */
-    bool is_applying;
     /* The verb reports HIVE_EXIT_UNAVAILABLE itself: the usual message can say that nothing was changed. */
     bool reports_outage;
     /* When a wait ends (monotonic): requests get the time until then instead of `timeout_ms`. 0: none. */

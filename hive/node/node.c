@@ -409,6 +409,7 @@ void node_stop(struct node *node)
     controller_destroy(node->controller);
     sweeper_destroy(node->sweeper);
     free(node->fetches);
+    cJSON_Delete(node->applies.reports);
     queen_destroy(node->queen);
     if (node->drone)
         drone_destroy(node->drone);

@@ -2,7 +2,6 @@
  * the loop is never held for long, whatever the number of drones and tasks. */
 #include "scheduler/controller.h"
 
-#include "client/task.h"
 #include "hive/clock.h"
 #include "hive/json.h"
 #include "hive/log.h"
@@ -607,35 +606,6 @@ void controller_data_held(struct controller *controller, const struct fsm_data *
     struct live_drone *drone = data ? drone_health_find(&controller->drone_health, data->drone) : NULL;
     if (drone && has_advanced)
         drone->advanced_ms = hive_clock_monotonic_ms();
-}
-
-struct renewal {
-    struct scheduler *scheduler;
-    const char *application;
-};
-
-static bool renew_task(const struct fsm_task *task, void *context)
-{
-    const struct renewal *renewal = context;
-    bool is_member = !task->service && strcmp(task->application, renewal->application) == 0;
-    struct scheduler_item *item = is_member ? scheduler_find(renewal->scheduler, task->number) : NULL;
-    if (item)
-        item->awaited_ms = hive_clock_monotonic_ms();
-    return true;
-}
-
-void controller_renew_awaited(struct controller *controller, const char *application)
-{
-    struct renewal renewal = {&controller->scheduler, application};
-    fsm_task_each_unfinished(queen_state(controller->config.queen), renew_task, &renewal);
-}
-
-bool controller_is_awaited(struct controller *controller, uint64_t task)
-{
-    struct scheduler_item *item = scheduler_find(&controller->scheduler, task);
-    if (item && !item->awaited_ms)
-        item->awaited_ms = hive_clock_monotonic_ms();
-    return !item || hive_clock_monotonic_ms() - item->awaited_ms < TASK_AWAITED_MS;
 }
 
 int64_t controller_lost_ms(struct controller *controller)

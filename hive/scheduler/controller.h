@@ -72,12 +72,6 @@ void controller_drone_renewed(struct controller *controller, const char *address
 /* That drone reports that its task has ended, become ready or restarted. */
 void controller_task_changed(struct controller *controller, const char *address, uint64_t task);
 
-/* Records that a run of hive apply is waiting for a task of this application. */
-void controller_renew_awaited(struct controller *controller, const char *application);
-/* Returns true if such a run has waited for the application of this unfinished task within TASK_AWAITED_MS.
- * A new leader does not know that yet, so the time also begins with the first call for a task. */
-bool controller_is_awaited(struct controller *controller, uint64_t task);
-
 /* A client holds this data (or NULL), perhaps for a move, and may have copied more. Only the word for it depends on that. */
 void controller_data_held(struct controller *controller, const struct fsm_data *data, bool is_move,
                           bool has_advanced);

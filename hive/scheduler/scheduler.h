@@ -50,8 +50,6 @@ struct scheduler_item {
     bool is_ending;
     /* According to the last report, its health check has failed or is overdue. */
     bool is_unhealthy;
-    /* Monotonic: when a run of hive apply has last waited for its application; 0: not known. */
-    int64_t awaited_ms;
     /* The last hold of its data was for a move. */
     bool is_data_moving;
     /* Why the data that it inherits could not be copied, or its heir's copy was not found equal; or NULL.

@@ -328,7 +328,7 @@ struct hive_answer {
     char etag[64];
     /* HOST:PORT of the node that answered. */
     char from[HIVE_ADDRESS_BYTES];
-    /* If the status is not 2xx. Otherwise, its type is "replayed" if an earlier call had the same key. */
+    /* If the status is not 2xx. */
     struct hive_problem problem;
 };
 

@@ -4,8 +4,6 @@
 
 #include "cli/cli.h"
 #include "cli/tasks/port_variables.h"
-#include "client/task.h"
-#include "hive/signature.h"
 
 #define APPLICATION_FILE    "hive.yaml"
 #define APPLICATION_ENTRIES 256
@@ -65,21 +63,6 @@ bool application_share_port(const cJSON *one, const cJSON *other);
 /* Appends a line to the array `lines` for each difference between a task, which may be NULL, and a request.
  * Values of variables and commands of checks are left out, and so are files: see file_differences.h. */
 void application_compare(const cJSON *task, const cJSON *request, cJSON *lines);
-
-/* How far the changes of an application have come in the cluster; see application_version.c. */
-struct application_version {
-    uint64_t newest_task;        /* the number of its newest service, schedule or job */
-    int updates;                 /* of all its services */
-    bool is_changing;            /* instances are being replaced, or a task has just been created */
-    char key[HIVE_DIGEST_BYTES]; /* the idempotency key for a change of this version */
-};
-
-/* Reads the present version from the cluster. Prints errors. */
-enum hive_exit application_version_read(const struct cli *cli, const struct application *application,
-                                        struct application_version *version);
-
-/* Returns the share of the task in the `updates` of a version. An update that was rolled back counts, too. */
-int application_count_updates(const struct hive_task *task);
 
 #define APPLICATION_DATA_TO_COME INT64_MAX
 

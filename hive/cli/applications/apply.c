@@ -1,11 +1,6 @@
 /* hive apply and hive down. Each run compares the file with the tasks of the cluster, and keeps no state of
  * its own, so the next run finishes one that was interrupted.
- *
- * Runs of apply take no lock. Each change depends on the version of the application that the plan was made
- * for (application_version.c), so the run that has begun to change last is the only one that can go on. An
- * overtaken run changes nothing more. If it was not stuck, it waits for the result of the later run. */
-#include <sys/param.h>
-
+ * runs.c describes what happens if several runs of apply overlap. */
 #include "cli/applications/application.h"
 #include "cli/tasks/failure.h"
 #include "cli/tasks/file_differences.h"
@@ -20,10 +15,10 @@
 #include "hive/terminal.h"
 #include "state/tasks.h"
 
-/* A run that has waited for a service or job has made its next change after this time. */
-#define NEXT_CHANGE_MS 1000
+/* Within this time, the leader notices that another run was killed. A shorter --timeout waits that long. */
+#define OTHER_RUN_MS 7000
 
-enum action { KEEP, CREATE, UPDATE, REPLACE, STOP, LEAVE };
+enum action { KEEP, CREATE, UPDATE, REPLACE, STOP, LEAVE, GIVE_WAY };
 
 static const struct {
     const char *name, *done, *planned;
@@ -34,6 +29,7 @@ static const struct {
     [REPLACE] = {"replace", "replaced", "would be replaced"},
     [STOP] = {"stop", "stopped", "would be stopped"},
     [LEAVE] = {"leave", "no longer in the file; --prune stops it", "no longer in the file; --prune stops it"},
+    [GIVE_WAY] = {"keep", "left to the later apply", "left to the later apply"},
 };
 
 /* What is to be done for the entry with the same index. */
@@ -58,10 +54,8 @@ struct apply {
     cJSON *others;  /* the unfinished tasks of the application that no step has */
     cJSON *foreign; /* the listed tasks outside the application that publish ports */
     int ports;      /* that the cluster publishes, after the steps that were checked */
-    struct application_version version;
-    bool is_overtaken; /* another command has changed the application since the plan was made */
-    bool is_stuck;     /* the service that was awaited last did not advance */
-    bool has_raised_version, must_replan;
+    struct apply_run run;
+    bool has_met_successor;
     cJSON *report;
     cJSON *data; /* the answer to GET /data, once an entry has needed it */
     bool has_changed, has_shortfall;
@@ -330,18 +324,9 @@ static void forget_plan(struct apply *apply)
     apply->ports = 0;
 }
 
-/* ---- other commands ---- */
+/* ---- other runs ---- */
 
-/* Returns CONFLICT, without a message, if another command has changed the application. */
-static enum hive_exit check_version(struct apply *apply)
-{
-    struct application_version known = apply->version, *present = &apply->version;
-    enum hive_exit result = application_version_read(&apply->cli, &apply->application, present);
-    apply->is_overtaken = present->newest_task > known.newest_task || present->updates > known.updates;
-    return apply->is_overtaken ? HIVE_EXIT_CONFLICT : result;
-}
-
-/* Returns true if the task has the program, replicas and schedule of `other`, a task or a request. */
+/* Returns true if the task has the program, replicas and schedule of the task `other`. */
 static bool is_alike(const cJSON *task, const cJSON *other)
 {
     cJSON *differences = cJSON_CreateArray();
@@ -351,21 +336,96 @@ static bool is_alike(const cJSON *task, const cJSON *other)
     return is_same && cJSON_Compare(application_program(task), application_program(other), true);
 }
 
-/* As check_version, before a step. A change of a schedule or of the number of replicas does not raise the
- * version, so the task itself is compared if the step is such a change. */
-static enum hive_exit check_step(struct apply *apply, const cJSON *request, const struct step *step)
+/* Returns true if `present`, the newest task of an entry or NULL, is as the plan has found that entry. */
+static bool is_as_planned(const struct step *step, const cJSON *present)
 {
-    struct hive_task task = hive_task_of(step->task);
-    const cJSON *replicas = hive_json_find(request, "replicas");
-    enum hive_exit result = check_version(apply);
-    if (result || step->action != UPDATE || (replicas && replicas->valueint == task.replicas))
+    struct hive_task task = hive_task_of(present);
+    if (step->task)
+        return strcmp(task.id, hive_task_of(step->task).id) == 0 && is_alike(present, step->task);
+    return !present || (hive_task_is_finished(&task) && !hive_task_is(&task, "succeeded"));
+}
+
+static enum hive_exit fail_as_overtaken(const struct apply *apply, const char *name)
+{
+    return cli_fail(HIVE_EXIT_CONFLICT,
+                    "another command has taken over '%s', so %s is not applied: 'hive apply --dry-run' shows "
+                    "what differs",
+                    name, apply->application.file);
+}
+
+/* Fails if the entry has changed since the plan was made, and a new leader may not know who has done that. */
+static enum hive_exit check_unchanged(struct apply *apply, const char *name, const struct step *step)
+{
+    cJSON *present = NULL;
+    enum hive_exit result = run_report(&apply->run, &apply->cli, RUN_WAITING);
+    if (result || !run_may_miss_successors(&apply->run) || run_find_successor(&apply->run, name))
         return result;
-    cJSON *present;
-    result = cli_task_get(&apply->cli, step->id, &task, &present);
-    if (!result && !task.rolled_back_from)
-        apply->is_overtaken = !is_alike(present, step->task) && !is_alike(present, request);
+    result = find_newest(apply, name, &present);
+    if (!result && !is_as_planned(step, present))
+        result = fail_as_overtaken(apply, name);
     cJSON_Delete(present);
-    return apply->is_overtaken ? HIVE_EXIT_CONFLICT : result;
+    return result;
+}
+
+static bool is_late(const struct apply *apply)
+{
+    return apply->wait.deadline_ms && hive_clock_monotonic_ms() >= apply->wait.deadline_ms;
+}
+
+/* Waits until no later run is at work on this service or job, unless this run was stuck. Returns CONFLICT,
+ * without a message, if such a run has then taken it over. */
+static enum hive_exit await_successor(struct apply *apply, const char *name)
+{
+    const cJSON *successor;
+    struct cli cli = apply->cli;
+    enum hive_exit result = HIVE_EXIT_OK;
+    cli.is_patient = !apply->wait.deadline_ms;
+    for (int pause_ms = 0; !result && (successor = run_find_successor(&apply->run, name));) {
+        if (!apply->has_met_successor)
+            cli_fail(HIVE_EXIT_OK, "a later apply of %s has begun, and its file takes precedence",
+                     apply->application.name);
+        apply->has_met_successor = true;
+        if (apply->run.was_stuck || run_phase_of(successor) >= RUN_DONE)
+            return HIVE_EXIT_CONFLICT;
+        if (is_late(apply))
+            return cli_fail(HIVE_EXIT_PENDING, "the later apply is not finished yet: see 'hive apps'");
+        cli_pause(pause_ms = cli_longer_pause(pause_ms));
+        result = run_report(&apply->run, &cli, RUN_WAITING);
+    }
+    return result;
+}
+
+/* Gets the right to make one change of this service or job: a later run makes its plan only after that change.
+ * Returns CONFLICT, without a message, if a later run has taken it over. */
+static enum hive_exit claim(struct apply *apply, const char *name)
+{
+    enum hive_exit result;
+    do {
+        result = await_successor(apply, name);
+        if (!result)
+            result = run_report(&apply->run, &apply->cli, RUN_CHANGING);
+    } while (!result && run_find_successor(&apply->run, name));
+    return result;
+}
+
+/* Leaves an entry to the later run that has taken it over, and makes the step refer to the task that the entry
+ * has now. It fails if this run was stuck, if the later run has failed, or if that run has undone the change
+ * which this one `has_changed`. */
+static enum hive_exit give_way(struct apply *apply, const char *name, struct step *step, bool has_changed)
+{
+    cJSON *present = NULL;
+    bool has_failed = run_phase_of(run_find_successor(&apply->run, name)) == RUN_FAILED;
+    enum hive_exit result = find_newest(apply, name, &present);
+    bool is_undone = has_changed && is_as_planned(step, present);
+    if (!result && (apply->run.was_stuck || has_failed || is_undone))
+        result = fail_as_overtaken(apply, name);
+    struct hive_task task = hive_task_of(present);
+    snprintf(step->id, sizeof step->id, "%s", task.id);
+    step->action = GIVE_WAY;
+    step->revision = 0;
+    step->is_ready = !present || task.is_stopping || hive_task_is(&task, "stopped") || task.is_schedule;
+    cJSON_Delete(present);
+    return result;
 }
 
 /* ---- waiting ---- */
@@ -379,31 +439,30 @@ static bool is_awaited(const struct apply *apply, const struct application_entry
     return apply->must_wait;
 }
 
-static enum hive_exit await_goal(const struct apply *apply, enum cli_goal goal, const char *id, int revision)
+static enum hive_exit await_goal(struct apply *apply, enum cli_goal goal, const char *id, int revision)
 {
     struct cli cli = apply->cli;
     struct cli_wait wait = apply->wait;
     cli.json = false; /* the report is the only document */
-    cli.is_applying = true;
     wait.cli = &cli;
+    wait.run = &apply->run;
     wait.goal = goal;
     wait.revision = revision;
     cli_wait_begin(&cli, &wait);
     return cli_wait_for_goal(wait, id);
 }
 
-static enum hive_exit await_success(const struct apply *apply, const char *name, const char *id)
+static enum hive_exit await_success(struct apply *apply, const char *name, const char *id)
 {
     char explained[HIVE_ERROR_BYTES] = "";
-    int64_t deadline_ms = apply->wait.deadline_ms;
     struct cli cli = apply->cli;
     enum hive_exit result = HIVE_EXIT_OK;
-    cli.is_patient = !deadline_ms;
-    cli.is_applying = true;
+    cli.is_patient = !apply->wait.deadline_ms;
     for (int pause_ms = 0; !result; pause_ms = cli_longer_pause(pause_ms)) {
         struct hive_task task;
         cJSON *json;
         cli_pause(pause_ms);
+        run_keep_alive(&apply->run, &cli);
         result = cli_task_get(&cli, id, &task, &json);
         if (result || hive_task_is(&task, "succeeded")) {
             cJSON_Delete(json);
@@ -412,7 +471,7 @@ static enum hive_exit await_success(const struct apply *apply, const char *name,
         if (hive_task_is_finished(&task) || (task.restart_at_ms && task.restarts >= HIVE_TASK_MANY_RESTARTS))
             result = cli_fail(HIVE_EXIT_FAILED, "the job %s has not succeeded: %s; see 'hive logs %s'", name,
                               *task.detail ? task.detail : task.state, id);
-        else if (deadline_ms && hive_clock_monotonic_ms() >= deadline_ms)
+        else if (is_late(apply))
             result =
                 cli_fail(HIVE_EXIT_PENDING, "the job %s is not finished yet: see 'hive tasks %s'", name, id);
         else if (pause_ms == cli_longer_pause(pause_ms))
@@ -433,68 +492,66 @@ static enum hive_exit await_entry(struct apply *apply, size_t index)
     enum hive_exit result = entry->is_service ? await_goal(apply, CLI_GOAL_UP, step->id, step->revision)
                                               : await_success(apply, entry->name, step->id);
     step->is_ready = !result;
-    apply->is_stuck &= result == HIVE_EXIT_CONFLICT;
-    return result;
+    if (result != HIVE_EXIT_CONFLICT) {
+        apply->run.is_stuck = false;
+        return result;
+    }
+    /* Another command has changed the service. If that is a later run, its service takes the place. */
+    result = run_report(&apply->run, &apply->cli, RUN_WAITING);
+    if (!result)
+        result = await_successor(apply, entry->name);
+    if (result != HIVE_EXIT_CONFLICT)
+        return result ? result : HIVE_EXIT_CONFLICT;
+    result = give_way(apply, entry->name, step, step->action != KEEP && step->action != GIVE_WAY);
+    return result ? result : await_entry(apply, index);
 }
 
-/* Returns true if the task is a running job for which another run of apply may be waiting. */
-static bool is_job_of_another_run(const cJSON *task)
+/* Returns true if the task is a running job that this run must not stop, because another run needs it. */
+static bool must_spare(const struct apply *apply, const cJSON *task)
 {
     struct hive_task job = hive_task_of(task);
     bool is_running = hive_task_is(&job, "running") || hive_task_is(&job, "assigned") ||
                       (hive_task_is(&job, "pending") && !*job.waiting_for && !job.restart_at_ms);
-    return is_running && !job.is_stopping && !job.is_unreachable && hive_json_has(task, "awaited");
+    return is_running && !job.is_stopping && !job.is_unreachable && run_must_spare(&apply->run, job.name);
 }
 
-/* Lets a job finish that this run would stop, as long as another run waits for it, as for its migration. Then
- * the plan is out of date. If that run has given up or ended, the job may hang, and is not spared. */
+/* Returns the first job that the plan would stop although it must be spared, or NULL. */
+static const cJSON *find_spared_job(const struct apply *apply)
+{
+    for (size_t i = 0; i < apply->application.count; i++)
+        if (apply->steps[i].action != KEEP && must_spare(apply, apply->steps[i].task))
+            return apply->steps[i].task;
+    for (const cJSON *task = apply->others->child; task && apply->must_prune; task = task->next)
+        if (must_spare(apply, task))
+            return task;
+    return NULL;
+}
+
+/* Lets a job finish as long as another run waits for it, as for its migration. If that run has given up or
+ * ended, the job may hang, and is not spared. The time of this wait does not count for later ones. */
 static enum hive_exit spare_job(struct apply *apply, const cJSON *task)
 {
     struct hive_task job = hive_task_of(task);
     struct cli cli = apply->cli;
-    int64_t known_ms = hive_clock_monotonic_ms() + 2 * TASK_AWAITED_MS; /* whether the other run is alive */
-    if (apply->must_replan || !is_job_of_another_run(task))
-        return HIVE_EXIT_OK;
+    enum hive_exit result = HIVE_EXIT_OK;
+    cli.is_patient = !apply->wait.deadline_ms;
     cli_fail(HIVE_EXIT_OK,
              "waiting for the running job %s, which another apply may need: 'hive stop %s' ends it now",
              job.name, job.id);
-    cli.is_patient = !apply->wait.deadline_ms;
-    for (int pause_ms = 0;; cli_pause(pause_ms = cli_longer_pause(pause_ms))) {
+    int64_t sure_ms = hive_clock_monotonic_ms() + OTHER_RUN_MS;
+    bool is_spared = true;
+    for (int pause_ms = 0; is_spared && !result; pause_ms = cli_longer_pause(pause_ms)) {
         cJSON *present;
-        enum hive_exit result = cli_task_get(&cli, job.id, &(struct hive_task){0}, &present);
-        bool is_spared = is_job_of_another_run(present);
-        cJSON_Delete(present);
-        if (result)
-            return result;
-        if (!is_spared)
-            break;
-        if (apply->wait.deadline_ms && hive_clock_monotonic_ms() >= MAX(apply->wait.deadline_ms, known_ms))
+        if (is_late(apply) && hive_clock_monotonic_ms() >= sure_ms)
             return cli_fail(HIVE_EXIT_CONFLICT, "nothing was changed: try again later");
+        cli_pause(pause_ms);
+        run_keep_alive(&apply->run, &cli);
+        result = cli_task_get(&cli, job.id, &(struct hive_task){0}, &present);
+        is_spared = must_spare(apply, present);
+        cJSON_Delete(present);
     }
-    if (apply->wait.deadline_ms) /* this wait does not count */
+    if (apply->wait.deadline_ms)
         apply->wait.deadline_ms = hive_clock_monotonic_ms() + apply->cli.timeout_ms;
-    /* The run that has started the job goes on only now, so an older change is that of a later run. */
-    enum hive_exit result = check_version(apply);
-    apply->must_replan = !apply->is_overtaken || apply->version.is_changing;
-    return result;
-}
-
-/* Calls spare_job for each task that the plan stops. A plan without changes would not overtake a run that is
- * waiting for a job, so this run then waits for that job, too, and for the next change of the other run. */
-static enum hive_exit spare_jobs(struct apply *apply)
-{
-    enum hive_exit result = HIVE_EXIT_OK;
-    bool is_idle = true;
-    for (size_t i = 0; i < apply->application.count && !result; i++) {
-        is_idle &= apply->steps[i].action == KEEP;
-        if (apply->steps[i].action != KEEP)
-            result = spare_job(apply, apply->steps[i].task);
-    }
-    for (const cJSON *task = apply->others->child; task && !result; task = task->next)
-        if (apply->must_prune || is_idle)
-            result = spare_job(apply, task);
-    if (is_idle && apply->must_replan)
-        cli_pause(NEXT_CHANGE_MS);
     return result;
 }
 
@@ -518,7 +575,7 @@ static enum hive_exit await_data(const struct apply *apply, const struct applica
             result = cli_fail(HIVE_EXIT_INCOMPLETE,
                               "%s is applied, but the data of its job %s is %s: see 'hive data'",
                               apply->application.name, job->name, data_condition_words(fault, 0).text);
-        } else if (apply->wait.deadline_ms && hive_clock_monotonic_ms() >= apply->wait.deadline_ms) {
+        } else if (is_late(apply)) {
             result = cli_fail(HIVE_EXIT_PENDING,
                               "no drone has reported the data of the job %s yet: see 'hive data'", job->name);
         } else if (!is_explained && pause_ms == cli_longer_pause(pause_ms)) {
@@ -548,7 +605,9 @@ static enum hive_exit check_data_of_jobs(const struct apply *apply)
 static void report(struct apply *apply, const char *name, const struct step *step)
 {
     cJSON *item = cJSON_CreateObject();
-    const cJSON *line, *shown = apply->is_dry || step->action != CREATE ? step->differences : NULL;
+    const cJSON *line, *shown = step->differences;
+    if (step->action == GIVE_WAY || (step->action == CREATE && !apply->is_dry))
+        shown = NULL;
     cJSON_AddStringToObject(item, "name", name);
     cJSON_AddItemToObject(item, "id", *step->id ? cJSON_CreateString(step->id) : cJSON_CreateNull());
     cJSON_AddStringToObject(item, "action", actions[step->action].name);
@@ -569,47 +628,18 @@ static void report(struct apply *apply, const char *name, const struct step *ste
     hive_buffer_finish(&text);
 }
 
-/* Sends a change on condition that the application still has the version that was read last. If the key of
- * that version was used although the version is the same, the change is sent without the condition. */
-static cJSON *post_if_unchanged(struct apply *apply, struct hive_call call, enum hive_exit *result)
-{
-    struct cli cli = apply->cli;
-    struct hive_answer answer;
-    cJSON *json = NULL;
-    cli.harmless_problem = "key-reused";
-    call.key = apply->version.key;
-    *result = cli_call(&cli, call, &answer);
-    bool was_key_used = !*result && *answer.problem.type; /* for another change, or for the same one */
-    call.key = NULL;
-    if (was_key_used)
-        *result = check_version(apply);
-    if (!*result)
-        json = was_key_used ? cli_call_json(&apply->cli, call, NULL, result) : cJSON_Parse(answer.body.data);
-    hive_answer_finish(&answer);
-    return json;
-}
-
 /* Posts to /tasks/ID/CHANGE, or without `change`, submits. Frees `body`, which may be NULL. */
 static enum hive_exit post(struct apply *apply, struct step *step, const char *change, char *body)
 {
     enum hive_exit result;
-    struct hive_task old = hive_task_of(step->task);
-    /* A cluster that lists no applications may not have revisions either. */
-    bool makes_version = !change || (strcmp(change, "/update") == 0 && old.is_service && old.has_application);
     char *path = change ? cli_path("/tasks/", step->id, change) : hive_strdup("/submit_task");
-    cJSON *answer = makes_version ? post_if_unchanged(apply, cli_post(path, body), &result)
-                                  : cli_call_json(&apply->cli, cli_post(path, body), NULL, &result);
+    cJSON *answer = cli_call_json(&apply->cli, cli_post(path, body), NULL, &result);
     struct hive_task task = hive_task_of(answer);
     if (!change)
         snprintf(step->id, sizeof step->id, "%s", task.id);
     if (!change || task.revision)
         step->revision = task.revision;
-    if (!result && !change)
-        apply->version.newest_task = fsm_task_number(task.id);
-    else if (task.revision)
-        apply->version.updates += task.revision - 1 - application_count_updates(&old);
     apply->has_changed |= !result;
-    apply->has_raised_version |= !result && makes_version;
     cJSON_Delete(answer);
     free(path);
     free(body);
@@ -624,9 +654,11 @@ static enum hive_exit begin_stop(struct apply *apply, struct step *step)
     return result;
 }
 
-static enum hive_exit stop(struct apply *apply, struct step *step)
+static enum hive_exit stop(struct apply *apply, const char *name, struct step *step)
 {
-    enum hive_exit result = begin_stop(apply, step);
+    enum hive_exit result = claim(apply, name);
+    if (!result)
+        result = begin_stop(apply, step);
     return result ? result : await_goal(apply, CLI_GOAL_ENDED, step->id, 0);
 }
 
@@ -644,9 +676,11 @@ static enum hive_exit change(struct apply *apply, const struct application_entry
     bool is_update = step->action == UPDATE;
     bool keeps_instances = is_update && replicas &&
                            cJSON_Compare(application_program(step->task), application_program(request), true);
-    enum hive_exit result = step->action == REPLACE ? stop(apply, step) : HIVE_EXIT_OK;
+    enum hive_exit result = step->action == REPLACE ? stop(apply, entry->name, step) : HIVE_EXIT_OK;
     if (!result && !keeps_instances) /* they may have been freed during a long wait */
         result = send_files(apply, entry, step);
+    if (!result)
+        result = claim(apply, entry->name);
     if (!result && !keeps_instances)
         result = post(apply, step, is_update ? "/update" : NULL,
                       cli_program_seal(&apply->cli, cJSON_PrintUnformatted(request)));
@@ -659,9 +693,12 @@ static enum hive_exit drop(struct apply *apply, const cJSON *task, enum action a
 {
     struct step step = {.action = action};
     snprintf(step.id, sizeof step.id, "%s", hive_task_of(task).id);
-    enum hive_exit result = action == STOP && !apply->is_dry ? stop(apply, &step) : HIVE_EXIT_OK;
+    const char *name = hive_task_of(task).name;
+    enum hive_exit result = action == STOP && !apply->is_dry ? stop(apply, name, &step) : HIVE_EXIT_OK;
+    if (result == HIVE_EXIT_CONFLICT && run_find_successor(&apply->run, name))
+        result = give_way(apply, name, &step, false);
     if (!result)
-        report(apply, hive_task_of(task).name, &step);
+        report(apply, name, &step);
     return result;
 }
 
@@ -694,22 +731,21 @@ static enum hive_exit take_step(struct apply *apply, size_t index)
     for (size_t i = 0; i < index && !result && step->action != KEEP; i++)
         if (application_depends_on(entry, entries[i].name))
             result = await_entry(apply, i);
-    if (result == HIVE_EXIT_CONFLICT) /* another command has replaced a dependency */
-        return result;
-    if (!result && step->action != KEEP && !apply->is_dry)
-        result = check_step(apply, entry->request, step);
+    if (!result && step->action != KEEP)
+        result = check_unchanged(apply, entry->name, step);
     if (!result && apply->must_prune)
         result = free_ports(apply, entry);
     if (!result && step->action != KEEP && step->action != STOP)
         application_report_inheritance(apply->application.name, entry->request,
                                        hive_json_find(apply->data, "directories"));
-    if (!result && step->action != KEEP && !apply->is_dry)
-        result = step->action == STOP ? stop(apply, step) : change(apply, entry, step);
-    /* If this run has changed nothing yet and the other one is still at work, this is the later run. */
-    apply->must_replan = apply->is_overtaken && !apply->has_raised_version && apply->version.is_changing;
+    if (!result && step->action != KEEP && !apply->is_dry) {
+        result = step->action == STOP ? stop(apply, entry->name, step) : change(apply, entry, step);
+        if (result == HIVE_EXIT_CONFLICT && run_find_successor(&apply->run, entry->name))
+            result = give_way(apply, entry->name, step, false);
+    }
     if (!result)
         report(apply, entry->name, step);
-    else if (!apply->is_overtaken)
+    else if (!apply->has_met_successor)
         cli_fail(HIVE_EXIT_OK, "stopped at '%s': the next 'hive apply' continues there", entry->name);
     return result;
 }
@@ -734,62 +770,6 @@ static enum hive_exit dismiss_jobs(struct apply *apply, const char *state, bool 
     return result;
 }
 
-/* ---- a run that was overtaken ---- */
-
-/* Waits for the task that the entry has now, if this run would wait for its own. Returns CONFLICT if a
- * needed task is missing or has ended, or if this run was to change the entry, which is (again) as before. */
-static enum hive_exit follow_entry(struct apply *apply, size_t index)
-{
-    const struct application_entry *entry = &apply->application.entries[index];
-    struct step *step = &apply->steps[index];
-    cJSON *json = NULL;
-    enum hive_exit result = find_newest(apply, entry->name, &json);
-    struct hive_task task = hive_task_of(json);
-    bool is_old_job = strcmp(task.id, hive_task_of(step->task).id) == 0;
-    bool is_as_before = step->action != KEEP && (runs_once(json) ? is_old_job : is_alike(json, step->task));
-    bool is_absent = !json || (hive_task_is_finished(&task) && !hive_task_is(&task, "succeeded"));
-    snprintf(step->id, sizeof step->id, "%s", task.id);
-    step->revision = 0;
-    step->is_ready = is_absent;
-    if (!result && (is_absent ? !wants_no_instances(entry) : is_as_before))
-        result = HIVE_EXIT_CONFLICT;
-    else if (!result && is_awaited(apply, entry) && task.is_service == entry->is_service)
-        result = await_entry(apply, index);
-    cJSON_Delete(json);
-    return result;
-}
-
-/* Follows the run that has overtaken this one until it changes no more. Succeeds if the application then
- * works, and nothing is left that this run was to change. */
-static enum hive_exit give_way(struct apply *apply)
-{
-    const struct application *application = &apply->application;
-    size_t taken = (size_t)cJSON_GetArraySize(apply->report);
-    bool has_woken_late = taken < application->count && !apply->version.is_changing;
-    enum hive_exit result = HIVE_EXIT_CONFLICT;
-    cli_fail(HIVE_EXIT_OK, "another command has changed %s meanwhile, so this one changes nothing more",
-             application->name);
-    for (bool goes_on = !apply->is_stuck; goes_on;) {
-        result = HIVE_EXIT_OK;
-        for (size_t i = 0; i < application->count && !result; i++)
-            result = follow_entry(apply, i);
-        if (result == HIVE_EXIT_PENDING)
-            return result;
-        cli_pause(NEXT_CHANGE_MS);
-        goes_on = check_version(apply) == HIVE_EXIT_CONFLICT;
-        has_woken_late &= !goes_on;
-    }
-    if (result || has_woken_late)
-        return cli_fail(HIVE_EXIT_CONFLICT, "%s is not applied: 'hive apply --dry-run' shows what differs",
-                        application->file);
-    for (size_t i = taken; i < application->count; i++) {
-        struct step step = {.action = KEEP};
-        memcpy(step.id, apply->steps[i].id, sizeof step.id);
-        report(apply, application->entries[i].name, &step);
-    }
-    return HIVE_EXIT_OK;
-}
-
 /* ---- the verbs ---- */
 
 /* Begins an empty plan with the tasks of the application. */
@@ -806,11 +786,7 @@ static enum hive_exit begin_plan(struct apply *apply)
 static enum hive_exit make_plan(struct apply *apply)
 {
     size_t count = apply->application.count;
-    apply->must_replan = false;
-    apply->is_overtaken = false;
-    enum hive_exit result = application_version_read(&apply->cli, &apply->application, &apply->version);
-    if (!result)
-        result = begin_plan(apply);
+    enum hive_exit result = begin_plan(apply);
     for (size_t i = 0; i < count && !result; i++)
         result = plan(apply, &apply->application.entries[i], &apply->steps[i]);
     for (size_t i = 0; i < count && !result; i++)
@@ -835,8 +811,6 @@ static enum hive_exit carry_out_plan(struct apply *apply)
     bool must_prune = apply->must_prune && apply->others->child;
     for (size_t i = 0; i < count && !result && (apply->must_wait || must_prune); i++)
         result = await_entry(apply, i);
-    if (!result && must_prune && !apply->is_dry)
-        result = check_version(apply);
     if (!result)
         result = drop_others(apply, apply->must_prune ? STOP : LEAVE);
     if (!result && apply->must_wait && !apply->is_dry)
@@ -844,22 +818,38 @@ static enum hive_exit carry_out_plan(struct apply *apply)
     return result;
 }
 
+/* Returns the first report of this run for run_begin. */
+static cJSON *describe_run(const struct apply *apply)
+{
+    cJSON *json = cJSON_CreateObject();
+    cJSON *names = cJSON_AddArrayToObject(json, "names"), *jobs = cJSON_AddArrayToObject(json, "jobs");
+    cJSON_AddStringToObject(json, "application", apply->application.name);
+    cJSON_AddBoolToObject(json, "prunes", apply->must_prune);
+    for (size_t i = 0; i < apply->application.count; i++) {
+        const struct application_entry *entry = &apply->application.entries[i];
+        cJSON_AddItemToArray(names, cJSON_CreateString(entry->name));
+        if (runs_once(entry->request) && is_awaited(apply, entry))
+            cJSON_AddItemToArray(jobs, cJSON_CreateString(entry->name));
+    }
+    return json;
+}
+
 static enum hive_exit bring_up(struct apply *apply)
 {
-    enum hive_exit result;
+    const cJSON *job;
     apply->wait.has_shortfall = &apply->has_shortfall;
-    apply->wait.is_stuck = &apply->is_stuck;
-    do {
+    enum hive_exit result =
+        apply->is_dry ? HIVE_EXIT_OK : run_begin(&apply->run, &apply->cli, describe_run(apply));
+    if (!result)
         result = make_plan(apply);
-        if (!result && !apply->is_dry)
-            result = spare_jobs(apply);
-        if (!result && !apply->must_replan)
-            result = carry_out_plan(apply);
-    } while (apply->must_replan && (!result || apply->is_overtaken));
-    if (result == HIVE_EXIT_CONFLICT && !apply->is_overtaken)
-        check_version(apply);
-    if (apply->is_overtaken)
-        result = give_way(apply);
+    while (!result && (job = find_spared_job(apply))) {
+        result = spare_job(apply, job);
+        if (!result)
+            result = make_plan(apply);
+    }
+    if (!result)
+        result = carry_out_plan(apply);
+    run_finish(&apply->run, &apply->cli, result);
     if (!result && apply->must_wait && !apply->is_dry && !apply->cli.json)
         printf("%s %s\n", apply->application.name,
                apply->has_shortfall ? "runs, but not as wanted: see 'hive apps'" : "is ready");

@@ -25,7 +25,7 @@ enum hive_exit cli_task_get(const struct cli *cli, const char *id, struct hive_t
 {
     enum hive_exit exit_status;
     struct hive_error error;
-    char *path = cli_path("/tasks/", id, cli->is_applying ? "?applying=1" : "");
+    char *path = cli_path("/tasks/", id, "");
     *task = hive_task_of(NULL);
     *json = cli_get_json(cli, path, &exit_status);
     free(path);

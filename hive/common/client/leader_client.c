@@ -275,8 +275,6 @@ static void take_answer(struct hive_http_response *response, void *context)
     snprintf(answer->etag, sizeof answer->etag, "%s", response->etag);
     snprintf(answer->from, sizeof answer->from, "%s", pending->address);
     if (response->status >= 200 && response->status < 300) {
-        if (response->was_replayed && !pending->is_in_doubt)
-            snprintf(answer->problem.type, sizeof answer->problem.type, "replayed");
         finish(pending, HIVE_EXIT_OK, &error);
         return;
     }

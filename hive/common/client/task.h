@@ -61,9 +61,6 @@ struct hive_task {
     const char *waiting_for;
 };
 
-/* A job is "awaited" for this long after the last request of a run of hive apply that waits for it. */
-#define TASK_AWAITED_MS 5000
-
 /* An entry of "events". */
 struct hive_task_event {
     int64_t time_ms;

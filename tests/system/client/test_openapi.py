@@ -26,7 +26,6 @@ UNSEEN |= {("Data", "stranded"), ("Outcome", "empty_data")}  # see test_shortfal
 UNSEEN |= {("Data", "copied_for"), ("OtherCopy", "replaced"), ("OtherCopy", "dismissed")}  # see test_data_heirs.py and test_data_doubts.py
 UNSEEN |= {("Registered", "pass_digest"), ("Registered", "second_pass_digest")}  # only with TLS
 UNSEEN |= {("Mark", "only_compare"), ("Data", "used_at_ms")}  # only for an heir; only once the drone has measured the copy
-UNSEEN |= {("TaskDetails", "awaited")}  # see test_deploys.py
 UNSEEN |= {("Released", "awaited_drone")}  # only after a restore
 UNSEEN |= {("DroneHealth", "hostname")}  # not on loopback
 UNSEEN |= {("Allowed", "unreached")}  # it depends on the time of a probe
@@ -196,6 +195,9 @@ def copies_of_data(api, queen, drone):
     api.call(queen, "POST", "/data/db.1/hold", {"ttl_ms": 60000, "generation": data["generation"]})
     await_(lambda: not api.call(queen, "GET", "/data/db.1").json()["busy"], "its instance has stopped")
     api.call(queen, "POST", "/data/confirm")
+    report = {"application": "shop", "phase": "done", "names": ["db"], "jobs": ["db"], "prunes": False, "changed": True}
+    for _ in range(2):  # the second run sees the first
+        api.call(queen, "POST", "/applies", report)
     api.call(queen, "POST", "/data/db.1/adopt", {name: data[name] for name in ("drone", "directory", "generation")})
     copy = {"directory": "other.1-1", "identity": {"application": "shop", "name": "other.1", "generation": 1}, "bytes": 0}
     order = {"cluster": drone.health()["cluster"], "term": queen.health()["term"], "starting": False, "for_container": False}

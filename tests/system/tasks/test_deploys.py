@@ -162,11 +162,9 @@ def test_the_good_file_takes_back_a_release_that_waits_for_its_first_migration(s
     shop.apply(services=good)
     first = shop.start(services={"web": program(2, depends_on=["migrate"])}, jobs=shop.migration(2))
     await_(shop.migrations, "the migration runs")
-    second = shop.start(services=good)
-    assert "waiting for the running job migrate" in second.stdout.readline()
+    assert shop.apply(services=good) == "web: unchanged\nmigrate: no longer in the file; --prune stops it\n"
     shop.finish_migrations()
-    await_end(second, 0)
-    first.wait(PATIENCE_S)
+    assert "web: left to the later apply" in await_end(first, 0)
     assert shop.versions("web") == [1]
 
 
@@ -219,7 +217,7 @@ def test_an_apply_whose_slow_service_is_replaced_waits_for_the_later_one(shop):
     first = shop.start("--wait", "--json", services=services(1))
     await_line(first, "health check has not succeeded")
     second = shop.start("--wait", services=services(2))
-    await_line(first, "changes nothing more")
+    await_line(first, "a later apply of shop has begun")
     (shop.folder / "go").touch()
     output = await_end(first, 0)
     assert shop.task("worker")["running"] == 1
@@ -245,7 +243,7 @@ def test_of_applies_that_start_together_one_whole_file_runs(shop):
 SCHEDULE = {"schedule": "0 3 29 2 *"}
 LATER_CHANGES = {
     "a service": ({"services": {"web": program(1)}}, {"services": {"web": program(2)}}),
-    "another service": ({"services": {"web": program(1)}}, {"services": {"web": program(0), "new": program(2)}}),
+    "no change": ({"services": {"web": program(1)}}, {"services": {"web": program(0)}}),
     "replicas": ({"services": {"web": program(0, replicas=2)}}, {"services": {"web": program(0, replicas=3)}}),
     "a schedule": ({"jobs": {"backup": program(1, **SCHEDULE)}}, {"jobs": {"backup": program(2, **SCHEDULE)}}),
     "a job": ({"jobs": {"seed": program(1, **DONE)}}, {"jobs": {"seed": program(2, **DONE)}}),
@@ -265,18 +263,32 @@ def test_an_apply_that_was_stuck_changes_nothing_after_a_later_one(shop, change,
     await_line(stuck, "is waiting")
     shop.apply(*WAIT, **later)
     start_drone(shop.cluster, "--label=disk=ssd")
-    assert "another command has changed shop" in await_end(stuck, 6)
+    assert "another command has taken over" in await_end(stuck, 6)
     assert "would" not in shop.apply("--dry-run", **later)
 
 
-def test_an_apply_that_has_waited_for_a_job_changes_nothing_after_a_later_one(shop):
-    shop.apply(services={"web": program(0)}, jobs=shop.migration(0))
-    waiting = shop.start("--wait", services={"web": program(1)}, jobs=shop.migration(1))
-    await_line(waiting, "waiting for the running job")
-    shop.apply(*WAIT, services={"web": program(2)})
+def test_an_apply_that_was_stuck_changes_nothing_after_a_later_one_that_a_new_leader_does_not_know(shop):
+    shop.apply(services={"web": program(0)})
+    stuck = shop.start(services={"db": program(0, **ON_SSD), "web": program(1, depends_on=["db"])})
+    await_line(stuck, "is waiting")
+    stuck.send_signal(signal.SIGSTOP)
+    shop.apply(services={"web": program(2)})
+    shop.cluster.queens[0].restart()
+    stuck.send_signal(signal.SIGCONT)
+    start_drone(shop.cluster, "--label=disk=ssd")
+    assert "another command has taken over" in await_end(stuck, 6)
+    assert shop.versions("web") == [2]
+
+
+def test_other_commands_and_other_files_do_not_stop_a_deploy(shop):
+    deploy = shop.start("--wait", **shop.release(1))
+    await_(shop.migrations, "the migration runs")
+    do(shop.cluster, "update", "db", "--env", "OTHER=1")
+    do(shop.cluster, "run", "-w", "--job", "--name=report", "--env", "HIVE_APPLICATION=shop", "true")
+    shop.apply(services={"other": program(5)})
     shop.finish_migrations()
-    assert "another command has changed shop" in await_end(waiting, 6)
-    assert shop.versions("web", "migrate") == [2, 0]
+    await_end(deploy, 0)
+    assert shop.versions("web", "other") == [1, 5]
 
 
 def test_an_apply_that_was_suspended_changes_nothing_after_a_later_one(shop):
@@ -288,7 +300,7 @@ def test_an_apply_that_was_suspended_changes_nothing_after_a_later_one(shop):
     first.send_signal(signal.SIGSTOP)
     shop.apply(*WAIT, services=services(2))
     first.send_signal(signal.SIGCONT)
-    assert "another command has changed shop" in await_end(first, 6)
+    assert "another command has taken over" in await_end(first, 6)
     assert shop.versions("web") == [2]
 
 

@@ -1,0 +1,89 @@
+/* POST /applies: the leader's list of the recent runs of hive apply, from which these runs find out about each
+ * other. The leader only numbers them and keeps their last reports, in memory. cli/applications/runs.c has
+ * the rules that the runs follow. */
+#include "api/answer.h"
+#include "api/routes.h"
+#include "base/json.h"
+#include "hive/clock.h"
+
+#define KEPT_RUNS 256
+/* A run that has not reported for this long counts as silent, and no longer holds up another run. */
+#define ALIVE_MS 5000
+/* The number of a run begins with the leader's term, so that it also rises from one leader to the next. */
+#define RUNS_PER_TERM 10000000.0
+
+static double number_in(const cJSON *report, const char *name)
+{
+    return cJSON_GetNumberValue(hive_json_find(report, name));
+}
+
+/* Returns the reports that matter to a run: those of later runs of its application, and of earlier ones that
+ * are alive. Removes the run's own previous report from the list. */
+static cJSON *collect_others(cJSON *reports, const cJSON *own, double now_ms)
+{
+    cJSON *others = cJSON_CreateArray();
+    for (cJSON *report = reports->child, *next; report; report = next) {
+        next = report->next;
+        bool is_silent = now_ms - number_in(report, "received_ms") >= ALIVE_MS;
+        if (strcmp(json_text(report, "application"), json_text(own, "application")) != 0)
+            continue;
+        if (number_in(report, "run") == number_in(own, "run")) {
+            cJSON_Delete(cJSON_DetachItemViaPointer(reports, report));
+        } else if (number_in(report, "run") > number_in(own, "run") || !is_silent) {
+            cJSON *other = cJSON_Duplicate(report, true);
+            cJSON_DeleteItemFromObjectCaseSensitive(other, "received_ms");
+            cJSON_AddBoolToObject(other, "silent", is_silent);
+            cJSON_AddItemToArray(others, other);
+        }
+    }
+    return others;
+}
+
+/* Adds a report to the list, which takes it over, and answers with the other runs. */
+static void take_report(struct hive_request *request, struct node *node, cJSON *report)
+{
+    struct applies *applies = &node->applies;
+    int64_t now_ms = hive_clock_monotonic_ms();
+    raft_term term = 0;
+    queen_is_leader(node->queen, &term);
+    if (term != applies->term) {
+        cJSON_Delete(applies->reports);
+        *applies = (struct applies){.reports = cJSON_CreateArray(), .term = term, .since_ms = now_ms};
+    }
+    if (!hive_json_has(report, "run"))
+        cJSON_AddNumberToObject(report, "run", (double)term * RUNS_PER_TERM + ++applies->count);
+    cJSON *json = cJSON_CreateObject();
+    cJSON_AddNumberToObject(json, "run", number_in(report, "run"));
+    cJSON_AddNumberToObject(json, "term", (double)term);
+    cJSON_AddBoolToObject(json, "complete", now_ms - applies->since_ms >= ALIVE_MS);
+    cJSON_AddItemToObject(json, "others", collect_others(applies->reports, report, (double)now_ms));
+    cJSON_AddNumberToObject(report, "received_ms", (double)now_ms);
+    cJSON_AddItemToArray(applies->reports, report);
+    if (cJSON_GetArraySize(applies->reports) > KEPT_RUNS)
+        cJSON_DeleteItemFromArray(applies->reports, 0);
+    char *text = hive_json_print_and_delete(json);
+    hive_request_reply(request, 200, "application/json", text, strlen(text));
+    free(text);
+}
+
+static void on_leadership(const struct queen_answer *answer, void *request)
+{
+    struct hive_error error;
+    size_t bytes;
+    if (answer_unless_done(request, answer))
+        return;
+    const char *body = hive_request_body(request, &bytes), *application;
+    cJSON *report = hive_json_parse_body(body, bytes, &error);
+    if (report && !hive_json_string(report, "application", &application, &error)) {
+        take_report(request, hive_request_context(request), report);
+        return;
+    }
+    hive_request_reply_problem(request, 400, "bad-request", "%s", error.message);
+    cJSON_Delete(report);
+}
+
+void handle_report_apply(struct hive_request *request, void *context)
+{
+    if (!answer_if_drone(request, context))
+        answer_read(request, context, false, on_leadership, request);
+}

@@ -1,0 +1,53 @@
+/* How one run of hive apply gets along with the other runs for its application; see runs.c. Functions that
+ * return an exit status print their errors. Thread: main. */
+#ifndef CLI_APPLICATIONS_RUNS_H
+#define CLI_APPLICATIONS_RUNS_H
+
+#include "cli/cli.h"
+
+enum run_phase {
+    RUN_WAITING,  /* it reads, uploads or waits, and reports again before it changes anything */
+    RUN_CHANGING, /* it has checked for later runs, and is sending a change */
+    RUN_DONE,
+    RUN_FAILED,
+};
+
+/* It begins zeroed. Until run_begin, it reports nothing, and sees no other runs. */
+struct apply_run {
+    /* The body of POST /applies, and the leader's last answer; both owned. */
+    cJSON *report, *answer;
+    /* Of the last report; the time is monotonic. */
+    enum run_phase phase;
+    int64_t reported_ms;
+    /* That of the leader which has numbered this run. */
+    int64_t first_term;
+    /* The service for which it waits has an obstacle, or does not advance. cli_wait_for_goal sets it. */
+    bool is_stuck;
+    /* It was stuck or suspended when a later run began, which is then probably meant to replace it. */
+    bool was_stuck;
+};
+
+/* Gets a number for the run, and waits until no earlier run is in the middle of a change. It takes over
+ * `report`, which has the "application", the "names" in its file, the "jobs" for whose end the run will
+ * wait, and whether it "prunes". */
+enum hive_exit run_begin(struct apply_run *run, const struct cli *cli, cJSON *report);
+/* Reports the phase to the leader, and gets the other runs. */
+enum hive_exit run_report(struct apply_run *run, const struct cli *cli, enum run_phase phase);
+/* The same for each poll of a wait, at most once a second. An outage is left to the wait itself. */
+void run_keep_alive(struct apply_run *run, const struct cli *cli);
+/* Reports the result of the run, and frees it. */
+void run_finish(struct apply_run *run, const struct cli *cli, enum hive_exit result);
+
+/* The following functions judge by the last answer of the leader. */
+
+/* Returns the report of the latest run that has taken over this service or job, or NULL. Without a name, any
+ * later run counts. */
+const cJSON *run_find_successor(const struct apply_run *run, const char *name);
+/* Returns the phase of another run. One that has fallen silent before its end counts as failed. */
+enum run_phase run_phase_of(const cJSON *other);
+/* Returns true if an earlier run waits for the end of this job, or if a new leader cannot know that yet. */
+bool run_must_spare(const struct apply_run *run, const char *job);
+/* Returns true if the leader has changed since run_begin, so that it may not know of later runs. */
+bool run_may_miss_successors(const struct apply_run *run);
+
+#endif
