@@ -86,6 +86,8 @@ static void depose(struct trial *trial, bool fails_calls)
         move_deliver_late(trial, ONLY(trial->leader), ONLY(old), "a vote request");
         TRIAL_AWAIT(trial, network_replica(trial->network, old).role != HIVE_RAFT_LEADER, SETTLE_MS);
     }
+    bool is_deposed = network_replica(trial->network, old).role != HIVE_RAFT_LEADER;
+    trial_expect(trial, is_deposed || !fails_calls, "the old leader did not step down");
     if (fails_calls)
         fail_calls(trial, old);
     else

@@ -18,7 +18,7 @@ import (
 const (
 	heartbeat       = 100 * time.Millisecond
 	electionTimeout = 600 * time.Millisecond // up to 1.5 times as much
-	longRest        = 21 * time.Second       // of a deposed leader; no call of the adapter waits so long
+	longRest        = 25 * time.Second       // of a deposed leader; no call of the adapter waits so long
 	nobody          = -1
 )
 
@@ -62,7 +62,7 @@ type Raft struct {
 	peers           []*labrpc.ClientEnd
 	persister       *PERSISTER
 	deadline        time.Time
-	deposed         time.Time
+	deposed         time.Time // when it first lost its office with entries that were not committed
 	commit, applied int
 	next, match     []int
 	replies         []int // the last index of each accepted append
@@ -112,7 +112,9 @@ func (rf *Raft) seeTerm(term int) bool {
 	}
 	if rf.role == leader {
 		rf.resetTimer()
-		rf.deposed = time.Now()
+		if rf.deposed.IsZero() && rf.last() > rf.commit {
+			rf.deposed = time.Now()
+		}
 	}
 	rf.Term, rf.VotedFor, rf.role = term, nobody, follower
 	rf.save()
@@ -152,6 +154,9 @@ func (rf *Raft) isUpToDate(args *VoteArgs) bool {
 func (rf *Raft) RequestVote(args *VoteArgs, reply *VoteReply) {
 	rf.lock.Lock()
 	defer rf.lock.Unlock()
+	if has["leader-ignores-votes"] && rf.role == leader { // This is a style, not a bug.
+		return
+	}
 	rf.seeTerm(args.Term)
 	isFree := rf.VotedFor == nobody || rf.VotedFor == args.Candidate || (has["vote-twice"] && rf.role == follower)
 	*reply = VoteReply{rf.Term, args.Term == rf.Term && isFree && rf.isUpToDate(args)}

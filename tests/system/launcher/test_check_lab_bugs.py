@@ -3,6 +3,7 @@
 import json
 import pathlib
 import re
+import time
 
 import pytest
 from cluster import ROOT, SLOWNESS
@@ -10,7 +11,8 @@ from labs import RAFT, check, use_go, write_lab
 
 MANUAL = pathlib.Path(ROOT, "docs/your-raft.md").read_text()
 SCENARIOS = re.findall(r"^\| `([a-z0-9-]+)` \|", MANUAL, re.MULTILINE)
-ROUNDS = 4  # an election that a scenario did not plan can hide a bug
+JOBS = 5
+ROUNDS_S = 150 * SLOWNESS  # the round that begins last must still end within the time limit of a test
 TWO_COMMANDS, TWO_LEADERS, NO_MAJORITY = "two commands with index", "two leaders in term", "without a majority"
 
 # By scenario: the switches of tests/lib/lab_raft.go, and what the check must have seen.
@@ -61,8 +63,21 @@ def package(state, tmp_path):
     return write_lab(tmp_path, 2025, source=RAFT)
 
 
+def rounds():
+    """Yields as long as there is time for another try. An election that a scenario did not plan can hide a bug or prevent the
+    situation, and a busy machine has many such elections, so no fixed number of tries is enough."""
+    deadline = time.monotonic() + ROUNDS_S
+    while time.monotonic() < deadline:
+        yield
+
+
+def in_groups(names):
+    """Splits the names into groups whose scenarios can all run at once, so that a round of a test is short."""
+    return [names[start:start + JOBS] for start in range(0, len(names), JOBS)]
+
+
 def run_scenarios(state, package, names, *options):
-    result = check(state, package, ".", f"--only={','.join(names)}", "--jobs=5", "--json", *options)
+    result = check(state, package, ".", f"--only={','.join(names)}", f"--jobs={JOBS}", "--json", *options)
     return json.loads(result.stdout)
 
 
@@ -70,11 +85,11 @@ def convict(state, package, bugs, result, *options):
     """Runs each scenario with its own bug, all in one check, and repeats those that have not convicted it."""
     state.environment["LAB_FAULT"] = ",".join(f"{name}:{switch}" for name, (switches, _) in bugs.items() for switch in switches.split(","))
     missed = dict.fromkeys(bugs)
-    for _ in range(ROUNDS):
+    for _ in rounds():
         runs = run_scenarios(state, package, missed, *options)["scenarios"]
         assert all(run["section"] for run in runs if TWO_COMMANDS in (run["reason"] or "")), "scripts give marks by the rule under test"
         missed = {run["name"]: (run["result"], run["reason"]) for run in runs
-                  if run["result"] != result or bugs[run["name"]][1] not in run["reason"]}
+                  if run["result"] != result or not run["acknowledged"] or bugs[run["name"]][1] not in run["reason"]}
         if not missed:
             break
     assert not missed
@@ -85,39 +100,57 @@ def test_each_scenario_has_a_bug_or_is_skipped():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("bugs", [BUGS, OTHER_BUGS, BUGS_WITH_ONE_CALL], ids=["typical", "other", "one-call"])
+@pytest.mark.parametrize("bugs", [
+    *(pytest.param({name: BUGS[name] for name in group}, id=f"from-{group[0]}") for group in in_groups(list(BUGS))),
+    pytest.param(OTHER_BUGS, id="other"),
+    pytest.param(BUGS_WITH_ONE_CALL, id="one-call"),
+])
 def test_each_scenario_convicts_its_bug(state, package, bugs):
     convict(state, package, bugs, "broken")
 
 
 @pytest.mark.slow
-def test_each_scenario_of_progress_convicts_its_bug(state, package):
-    convict(state, package, STALLS, "no_progress", f"--timeout={4 * SLOWNESS}s")
+@pytest.mark.parametrize("name", STALLS)
+def test_each_scenario_of_progress_convicts_its_bug(state, package, name):
+    convict(state, package, {name: STALLS[name]}, "no_progress", f"--timeout={4 * SLOWNESS}s")
 
 
 @pytest.mark.slow
-def test_without_a_bug_nothing_is_accused_and_skipped_scenarios_test_no_rule(state, package):
-    report = run_scenarios(state, package, SCENARIOS)
-    results = {run["name"]: run["result"] for run in report["scenarios"]}
-    assert report["ok"] and not report["warnings"] and [name for name in results if results[name] == "skipped"] == SKIPPED, report
-    assert {rule["result"] for rule in report["rules"] if rule["section"] == "8"} == {"not_tested"}, report
-    for _ in range(ROUNDS):
-        if untested := [name for name in results if results[name] == "not_tested"]:
-            results.update((run["name"], run["result"]) for run in run_scenarios(state, package, untested)["scenarios"])
-    assert set(results.values()) == {"passed", "skipped"}, results
+@pytest.mark.parametrize("names", in_groups([name for name in SCENARIOS if name not in SKIPPED]), ids=lambda names: f"from-{names[0]}")
+def test_without_a_bug_each_scenario_passes(state, package, names):
+    for _ in rounds():
+        report = run_scenarios(state, package, names, "--timeout=1m")
+        assert report["ok"] and not report["warnings"], report
+        if not (names := [run["name"] for run in report["scenarios"] if run["result"] != "passed"]):
+            break
+    assert not names, report
+
+
+def test_skipped_scenarios_test_no_rule(state, package):
+    """These are all the scenarios that exercise a rule of section 8."""
+    report = run_scenarios(state, package, ["no-faults", *SKIPPED], "--timeout=1m")
+    assert [run["result"] for run in report["scenarios"]] == ["passed"] + ["skipped"] * len(SKIPPED), report
+    assert {rule["result"] for rule in report["rules"]} == {"not_tested"}, report
 
 
 @pytest.mark.slow
-def test_a_scenario_has_not_passed_if_its_late_reply_finds_no_call(state, package):
-    state.environment["LAB_FAULT"] = "long-rest,old-replies"
-    run, = run_scenarios(state, package, ["late-replies"], "--timeout=2m")["scenarios"]
-    assert run["result"] == "not_tested" and run["reason"] == "a call failed before its late reply arrived", run
+@pytest.mark.parametrize("name, switches, reason", [
+    ("late-replies", "long-rest,old-replies", "a call failed before its late reply arrived"),
+    ("deposed-append", "leader-ignores-votes", "the old leader did not step down"),
+], ids=["no-open-call", "not-deposed"])
+def test_a_scenario_has_not_passed_if_its_situation_did_not_arise(state, package, name, switches, reason):
+    state.environment["LAB_FAULT"] = switches
+    for _ in rounds():
+        run, = run_scenarios(state, package, [name], "--timeout=2m")["scenarios"]
+        if run["result"] == "passed" or run["reason"] == reason:
+            break
+    assert (run["result"], run["reason"]) == ("not_tested", reason), run
 
 
 def test_the_heading_is_the_fact_and_no_rule_is_guessed(state, package):
     """The follower answers its client from the wrong entry, so the history is not linearizable either."""
     state.environment["LAB_FAULT"] = "probe,commit-beyond"
-    for _ in range(ROUNDS):
+    for _ in rounds():
         if "BROKEN" in (text := check(state, package, ".", "--only=restarted-log,misled-follower", "--jobs=2").stdout):
             break
     assert re.search(r"\n[a-z-]+: two commands with index \d+, at .*\n  contract  All peers deliver", text, re.DOTALL), text
@@ -126,12 +159,12 @@ def test_the_heading_is_the_fact_and_no_rule_is_guessed(state, package):
 
 def test_a_stalled_repair_shows_a_rejected_append(state, package):
     state.environment["LAB_FAULT"] = "reject-in-place"
-    for _ in range(ROUNDS):
+    for _ in rounds():
         run, = run_scenarios(state, package, ["divergent-log"], f"--timeout={3 * SLOWNESS}s")["scenarios"]
-        if "negative" in (run.get("seen") or "") and run["faults"]:
+        example = re.search(r"\n(r\d)>(r\d) (AppendEntries Term=\d+ PrevLogIndex=\d+ PrevLogTerm=\d+ LeaderCommit=\d+)\n"
+                            r"\2>\1 (AppendEntriesReply Term=\d+ NextIndex=\d+)\n", run.get("seen") or "")
+        if example and run["faults"]:
             break
-    example = re.search(r"\n(r\d)>(r\d) (AppendEntries Term=\d+ PrevLogIndex=\d+ PrevLogTerm=\d+ LeaderCommit=\d+)\n"
-                        r"\2>\1 (AppendEntriesReply Term=\d+ NextIndex=\d+)\n", run["seen"])
     assert run["result"] == "no_progress" and example, run
     leader, follower, append, reply = example.groups()
     assert f"{leader}>{follower} {append} " in pathlib.Path(run["logs"], f"{leader}.messages").read_text()
