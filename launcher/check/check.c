@@ -41,7 +41,6 @@ struct check {
     /* Has a directory for each scenario that runs or has failed. */
     char *directory;
     struct check_report report;
-    size_t run_count;
     char progress[PROGRESS_COLUMNS + 1];
 };
 
@@ -110,9 +109,6 @@ static void show_verdict(void *context, const struct verdict *verdict)
         return;
     show_progress(check, "");
     check_report_line(verdict, &line);
-    bool goes_on = !stop && check->run_count > 1;
-    if (goes_on && check->report.count == 1 && verdict->scenario == scenarios && verdict_is_failure(verdict))
-        check_report_explain(&check->report, verdict, &line);
     print(check->is_json ? stderr : stdout, &line);
 }
 
@@ -203,7 +199,6 @@ static int run_scenarios(struct check *check, struct hive_error *error)
         for (int64_t repetition = 0; repetition < check->repeat; repetition++)
             plan_run(check, scenario, repetition, &runs.items[runs.count++]);
     }
-    check->run_count = runs.count;
     check->report.verdicts = hive_calloc(runs.count, sizeof(struct verdict));
     int result = runs_perform(&runs, error);
     show_progress(check, "");

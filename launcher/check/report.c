@@ -195,14 +195,6 @@ static bool explain(const struct check_report *report, const struct verdict *ver
     return omitted == 0;
 }
 
-void check_report_explain(const struct check_report *report, const struct verdict *verdict,
-                          struct hive_buffer *text)
-{
-    hive_buffer_append_text(text, "\n");
-    explain(report, verdict, 0, text);
-    hive_buffer_append_text(text, "\n");
-}
-
 static size_t count_rows(const char *text, size_t columns)
 {
     size_t rows = 0, width = 0;

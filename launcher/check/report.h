@@ -28,9 +28,6 @@ void check_report_finish(struct check_report *report);
 
 /* The line of a scenario. */
 void check_report_line(const struct verdict *verdict, struct hive_buffer *text);
-/* One failure, between empty lines. */
-void check_report_explain(const struct check_report *report, const struct verdict *verdict,
-                          struct hive_buffer *text);
 /* What follows those lines: the rules, each kind of failure with the first one last, and the totals. */
 void check_report_text(const struct check_report *report, struct hive_buffer *text);
 void check_report_json(const struct check_report *report, struct hive_buffer *json);

@@ -222,7 +222,6 @@ static void count_sent(struct traffic *traffic, const struct transit *transit)
     traffic->has_names |= clue_is_append(clue);
     traffic->has_terms |= clue_is_append(clue) && clue->term;
     traffic->has_pre_votes |= clue->kind == HIVE_MESSAGE_PRE_VOTE;
-    sender->messages++;
     sender->appends += clue_is_append(clue);
     sender->answered |= ONLY(transit->to);
     if (clue->kind == HIVE_MESSAGE_VOTE)

@@ -51,7 +51,7 @@ enum capture {
 
 struct sender {
     /* A broadcast ends once it has sent to all others. Messages count even if they are lost. */
-    int64_t messages, appends, broadcasts, copies;
+    int64_t appends, broadcasts, copies;
     unsigned addressed;
     /* To whom it has sent anything since traffic_mark. */
     unsigned answered;

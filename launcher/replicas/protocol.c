@@ -243,7 +243,6 @@ int packet_parse(const struct protocol *protocol, int count, const char *data, s
     if (!cJSON_IsObject(packet->body))
         return hive_error_set(error, -EINVAL, "\"body\" must be an object");
     packet->type = json_text(packet->body, "type");
-    packet->has_leader = hive_json_has(packet->body, "leader");
     packet->reply.leader = replica_of(protocol, count, json_text(packet->body, "leader"));
     if (strcmp(packet->type, protocol->hello) == 0)
         packet->kind = PACKET_HELLO;

@@ -63,8 +63,6 @@ struct packet {
     /* Parts of the document: the object with the fields, and the type, which may be empty. */
     const cJSON *body;
     const char *type;
-    /* It has the field "leader", whose replica is in `reply`. */
-    bool has_leader;
     struct replica_reply reply;
 };
 

@@ -194,6 +194,12 @@ def test_repeated_failures_are_explained_once(state):
     assert len({found["recording"] for found in report["scenarios"]}) == 2
 
 
+def test_a_failure_without_faults_is_explained_once_if_the_check_goes_on(state):
+    program = changed_skeleton('self.store.get(message["key"])', '"wrong"')
+    text = run(state, "launcher", "check", program, "--only=no-faults", "--repeat=2").stdout
+    assert text.endswith("0 passed, 2 BROKEN\n") and text.count("WRONG") == 1, text
+
+
 SLIPS = {
     "mid": ("udp", '"MID": request', '"mid": request', '"mid" instead of "MID"', '"mid": "'),
     "val": ("udp", '{"value": value', '{"val": value', 'another field than "value"', '"val": "7'),

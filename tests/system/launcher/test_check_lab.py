@@ -178,10 +178,9 @@ def test_the_check_builds_what_go_builds(state, lab):
     assert "undefined: missing" in error and result.returncode == 2 and result.stderr == error + "launcher: cannot build the lab\n", result
 
 
-def test_a_failure_without_faults_is_explained_at_once(state, lab):
+def test_a_failure_without_faults_ends_a_check_on_a_terminal(state, lab):
     package = write_lab(lab, 2022)
     state.environment["LAB_FAULT"] = "holds-lock"
-    assert re.search(r"\nno-faults: .*Snapshot.*\nanswers ", check(state, package, ".", "--only=no-faults,answers").stdout, re.DOTALL)
     terminal = Terminal(state.environment, rows=70)
     try:
         terminal.type(f"{LAUNCHER} check '{package}'\n")
