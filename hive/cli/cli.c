@@ -8,6 +8,7 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "base/text.h"
 #include "cli/progress.h"
 #include "client/known_queens.h"
@@ -395,18 +396,14 @@ void cli_pause(int pause_ms)
 void cli_add_drone_note(struct cli_table *table, const cJSON *drone)
 {
     struct hive_buffer note = {0};
-    const char *state = "";
     int64_t seen_ms = 1;
     const cJSON *warning, *warnings = cJSON_GetObjectItemCaseSensitive(drone, "warnings");
-    hive_json_string(drone, "state", &state, NULL);
     hive_json_int(drone, "last_seen_ms", 0, INT64_MAX, &seen_ms, NULL);
-    if (!seen_ms && strcmp(state, "suspect") == 0 && !cJSON_GetArraySize(warnings))
+    if (!seen_ms && strcmp(json_text(drone, "state"), "suspect") == 0 && !cJSON_GetArraySize(warnings))
         hive_buffer_append_text(&note, "it has not answered this leader yet");
     cJSON_ArrayForEach(warning, warnings) {
-        const char *type = "", *detail = "";
-        hive_json_string(warning, "type", &type, NULL);
-        hive_json_string(warning, "detail", &detail, NULL);
-        hive_buffer_format(&note, "%s%s: %s", note.size ? "; " : "", type, detail);
+        const char *detail = json_text(warning, "detail");
+        hive_buffer_format(&note, "%s%s: %s", note.size ? "; " : "", json_text(warning, "type"), detail);
     }
     cli_table_add_bytes(table, note.data, note.size);
     hive_buffer_finish(&note);

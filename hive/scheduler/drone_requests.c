@@ -1,4 +1,5 @@
 /* Signed requests of the leader to drones, and the reports in their answers. */
+#include "base/json.h"
 #include "faults/faults.h"
 #include "hive/json.h"
 #include "hive/memory.h"
@@ -87,14 +88,13 @@ static void add_port(struct drone_report *report, const cJSON *port)
 
 void control_read_report(const struct hive_buffer *body, struct drone_report *report)
 {
-    const char *name = "", *why = "";
     const cJSON *ports = NULL, *port;
     int64_t exit_code = FSM_NO_EXIT_CODE, signal = 0, restarts = 0;
     cJSON *answer = hive_json_parse_object(body->data, body->size, NULL);
     if (!answer)
         return;
-    hive_json_string(answer, "state", &name, NULL);
-    hive_json_string(answer, "detail", &why, NULL);
+    const char *name = json_text(answer, "state");
+    const char *why = json_text(answer, "detail");
     hive_json_bool(answer, "ending", &report->is_ending, NULL);
     hive_json_bool(answer, "unhealthy", &report->is_unhealthy, NULL);
     hive_json_bool(answer, "empty_data", &report->has_empty_data, NULL);

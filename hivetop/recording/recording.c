@@ -10,6 +10,7 @@
 #include <string.h>
 #include <time.h>
 
+#include "base/json.h"
 #include "client/recording_lines.h"
 #include "hive/buffer.h"
 #include "hive/error.h"
@@ -69,14 +70,12 @@ static int apply_health(struct recording_reader *reader, const struct recording_
         return -EINVAL;
     health_report_copy(recording_last_health(node), &report);
     if (reader->is_trace) { /* it leaves out what is the same for all queens */
-        const char *id = "";
         cJSON *changes = cJSON_GetObjectItemCaseSensitive(json, "health");
         if (!cJSON_HasObjectItem(changes, "status"))
             cJSON_AddStringToObject(changes, "status", "READY");
         if (!cJSON_HasObjectItem(changes, "mode"))
             cJSON_AddStringToObject(changes, "mode", "QUEEN");
-        hive_json_string(changes, "id", &id, NULL);
-        if (strcmp(report.health.id, id) != 0)
+        if (strcmp(report.health.id, json_text(changes, "id")) != 0)
             report.health.transition_count = 0; /* its disk was wiped, so it is a new queen */
     }
     int result = health_report_merge(health_json, &report, error);
@@ -258,9 +257,7 @@ static int apply_members(struct recording_reader *reader, const struct recording
     struct hive_buffer text = {0};
     const cJSON *member;
     cJSON_ArrayForEach(member, cJSON_GetObjectItemCaseSensitive(json, "members")) {
-        const char *address = "";
-        hive_json_string(member, "address", &address, NULL);
-        hive_buffer_format(&text, "%s%s", text.size ? ", " : "", address);
+        hive_buffer_format(&text, "%s%s", text.size ? ", " : "", json_text(member, "address"));
     }
     model_take_event(&reader->model, EVENT_INFO, "%s uses the members %s", line->node,
                      text.size ? text.data : "(empty)");
@@ -331,16 +328,15 @@ int recording_read_header(struct recording_reader *reader, const char *line, siz
                           struct hive_error *error)
 {
     cJSON *json = hive_json_parse_object(line, bytes, NULL);
-    const char *type = "", *format = "", *sys;
+    const char *sys;
     int64_t version = 0, start_unix_ms = midnight_ms();
     bool has_every_answer = false;
-    hive_json_string(json, "type", &type, NULL);
-    hive_json_string(json, "format", &format, NULL);
+    const char *format = json_text(json, "format");
     hive_json_int(json, "version", 0, INT32_MAX, &version, NULL);
     hive_json_int(json, "start_unix_ms", 0, INT64_MAX, &start_unix_ms, NULL);
     hive_json_bool(json, "every_answer", &has_every_answer, NULL);
     int result = 0;
-    if (strcmp(type, "header") != 0 || strcmp(format, RECORDING_FORMAT) != 0) {
+    if (strcmp(json_text(json, "type"), "header") != 0 || strcmp(format, RECORDING_FORMAT) != 0) {
         result = hive_error_set(error, -EINVAL, "not a recording of hivetop or of the simulator");
     } else if (version > RECORDING_VERSION) {
         result = hive_error_set(error, -EINVAL,
@@ -377,9 +373,8 @@ cJSON *recording_parse(const struct recording_reader *reader, const char *line, 
 int recording_apply(struct recording_reader *reader, const cJSON *json, int64_t at_ms,
                     struct hive_error *error)
 {
-    const char *name = "";
     int type = 0;
-    hive_json_string(json, "type", &name, NULL);
+    const char *name = json_text(json, "type");
     recording_set_time(reader, at_ms);
     while (type < RECORDING_TYPES && strcmp(recording_layouts[type].name, name) != 0)
         type++;

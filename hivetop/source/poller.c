@@ -7,6 +7,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "base/json.h"
 #include "client/replication_events.h"
 #include "hive/clock.h"
 #include "hive/error.h"
@@ -223,12 +224,9 @@ static bool recognize(struct poll *poll, struct node *node, const struct hive_ht
 
 static void take_name(struct model *model, const cJSON *json)
 {
-    const char *address = "", *name = "";
-    hive_json_string(json, "address", &address, NULL);
-    hive_json_string(json, "name", &name, NULL);
-    struct node *node = model_node(model, address);
+    struct node *node = model_node(model, json_text(json, "address"));
     if (node)
-        model_take_name(model, node, name);
+        model_take_name(model, node, json_text(json, "name"));
 }
 
 /* The node's own name comes first, for its events. Its peers may be new. */

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "hive/json.h"
 #include "hive/signature.h"
 #include "model/task_list.h"
@@ -142,19 +143,17 @@ static void request_part(struct output_stream *stream)
 static void take_task(struct hive_http_response *response, void *context)
 {
     struct output_stream *stream = context;
-    const char *state = "", *kind = "text", *drone = "", *drone_name = "";
+    const char *kind = "text";
     int64_t attempt = 0;
     cJSON *json = read_answer(stream, response);
     if (!json)
         return;
-    hive_json_string(json, "state", &state, NULL);
+    const char *state = json_text(json, "state");
     hive_json_string(json, "kind", &kind, NULL);
-    hive_json_string(json, "drone", &drone, NULL);
-    hive_json_string(json, "drone_name", &drone_name, NULL);
+    const char *drone = json_text(json, "drone");
+    const char *drone_name = json_text(json, "drone_name");
     hive_json_int(json, "attempt", 0, INT32_MAX, &attempt, NULL);
-    const char *cluster = "";
-    hive_json_string(json, "cluster", &cluster, NULL);
-    snprintf(stream->cluster, sizeof stream->cluster, "%s", cluster);
+    snprintf(stream->cluster, sizeof stream->cluster, "%s", json_text(json, "cluster"));
     bool is_next = stream->attempt && attempt != stream->attempt;
     /* The last lines of an attempt often say why it has ended. */
     if (is_next && stream->drone_name[0] && !stream->has_asked_for_rest) {

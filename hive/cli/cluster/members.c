@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <poll.h>
 
+#include "base/json.h"
 #include "cli/cli.h"
 #include "cli/progress.h"
 #include "cli/seek.h"
@@ -84,13 +85,12 @@ static bool seek_leader(const struct cli *cli, char address[HIVE_ADDRESS_BYTES])
 static cJSON *get_members(const struct cli *cli, bool may_seek, enum hive_exit *exit_status)
 {
     cJSON *json = cli_get_json(cli, "/members", exit_status);
-    const char *leader = NULL, *address = "";
+    const char *leader = NULL;
     char addresses[1][HIVE_ADDRESS_BYTES];
     if (!json)
         return NULL;
     hive_json_string(json, "leader", &leader, NULL);
-    hive_json_string(json, "address", &address, NULL);
-    if (leader && (strcmp(leader, address) == 0 || strlen(leader) >= HIVE_ADDRESS_BYTES))
+    if (leader && (strcmp(leader, json_text(json, "address")) == 0 || strlen(leader) >= HIVE_ADDRESS_BYTES))
         return json;
     if (leader)
         snprintf(addresses[0], sizeof addresses[0], "%s", leader);
@@ -117,9 +117,7 @@ static int add_row(struct cli_table *table, const cJSON *json, const cJSON *entr
     struct member_row row = {.match_index = -1};
     int64_t last = last_index(json);
     int result = hive_json_read(entry, row_fields, &row, error);
-    const char *leader = "";
-    hive_json_string(json, "leader", &leader, NULL);
-    bool is_leader = strcmp(row.address, leader) == 0;
+    bool is_leader = strcmp(row.address, json_text(json, "leader")) == 0;
     cli_table_add(table, "%s", row.address);
     cli_table_add(table, "%s", row.kind);
     cli_table_add(table, "%s", is_leader ? "LEADER" : "-");
@@ -238,13 +236,12 @@ static enum hive_exit init(const struct members *members, const char *name)
     cJSON *json;
     (void)name;
     while ((json = cli_call_json(&members->cli, call, NULL, &exit_status))) {
-        const char *reason = "";
         if (cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(json, "formed"))) {
             cli_progress_clear();
             print_done(members, json, "the cluster is formed");
             break;
         }
-        hive_json_string(json, "reason", &reason, NULL);
+        const char *reason = json_text(json, "reason");
         cli_progress(&members->cli, "waiting: %s", reason);
         if (hive_clock_monotonic_ms() >= end_ms)
             exit_status = cli_fail(HIVE_EXIT_PENDING, "the cluster is not formed yet: %s", reason);

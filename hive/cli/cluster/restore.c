@@ -5,6 +5,7 @@
 #include <sys/param.h>
 #include <sys/stat.h>
 
+#include "base/json.h"
 #include "cli/seek.h"
 #include "cli/tasks/data_hold.h"
 #include "cli/tasks/data_transfers.h"
@@ -123,12 +124,10 @@ static enum hive_exit add_drones(cJSON *page, void *context)
     struct restore *restore = context;
     const cJSON *row, *rows = hive_json_find(page, "drones");
     cJSON_ArrayForEach(row, rows) {
-        const char *address = "", *state = "", *hostname = "";
         struct hive_health health = {0};
-        hive_json_string(row, "address", &address, NULL);
-        hive_json_string(row, "hostname", &hostname, NULL);
-        hive_json_string(row, "state", &state, NULL);
-        if (strcmp(state, "healthy") == 0 && !cJSON_IsTrue(hive_json_find(row, "draining")))
+        const char *address = json_text(row, "address");
+        const char *hostname = json_text(row, "hostname");
+        if (strcmp(json_text(row, "state"), "healthy") == 0 && !cJSON_IsTrue(hive_json_find(row, "draining")))
             cli_get_health(address, restore->cli.timeout_ms, &health);
         if (health.allows_exec || health.allows_container) {
             restore->drones =
@@ -290,9 +289,8 @@ static void warn_of_left_out(const struct restore *restore)
 {
     const cJSON *entry, *entries = hive_json_find(restore->report, "left_out");
     cJSON_ArrayForEach(entry, entries) {
-        const char *name = "", *last = "";
-        hive_json_string(entry, "name", &name, NULL);
-        hive_json_string(entry, "last_backup", &last, NULL);
+        const char *name = json_text(entry, "name");
+        const char *last = json_text(entry, "last_backup");
         cli_fail(
             HIVE_EXIT_OK,
             "warning: this backup has left out %s, so it needs its old drone, or 'hive data restore'%s%s",

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/drone_label.h"
+#include "base/json.h"
 #include "cli/cli.h"
 #include "client/survey.h"
 #include "hive/buffer.h"
@@ -153,11 +154,10 @@ static void add_absent_drones(struct cli_table *table, const struct survey_node 
 {
     const cJSON *entry;
     cJSON_ArrayForEach(entry, entries) {
-        const char *address = "", *name = "", *hostname = "";
         int64_t lost_at_ms = 0;
-        hive_json_string(entry, "address", &address, NULL);
-        hive_json_string(entry, "name", &name, NULL);
-        hive_json_string(entry, "hostname", &hostname, NULL);
+        const char *address = json_text(entry, "address");
+        const char *name = json_text(entry, "name");
+        const char *hostname = json_text(entry, "hostname");
         hive_json_int(entry, "lost_at_ms", 0, INT64_MAX, &lost_at_ms, NULL);
         cli_table_add(table, "%s", address);
         cli_table_add(table, "%s", state);
@@ -176,14 +176,12 @@ static void print_drones(const struct survey_node *leader)
     const cJSON *entry = first_drone(json);
     for (size_t i = 0; i < leader->health.drone_count; i++, entry = entry->next) {
         const struct hive_drone_health *drone = &leader->health.drones[i];
-        const char *hostname = "";
-        hive_json_string(entry, "hostname", &hostname, NULL);
         cli_table_add(&table, "%s", drone->address);
         cli_table_add(&table, "%s",
                       cli_drone_state(hive_drone_state_names[drone->state], drone->is_draining));
         cli_table_add_age(&table, hive_health_age_ms(&leader->health, drone->last_seen_ms));
         cli_table_add(&table, "%d", drone->running);
-        cli_table_add(&table, "%s", drone_label(drone->name, hostname, drone->address));
+        cli_table_add(&table, "%s", drone_label(drone->name, json_text(entry, "hostname"), drone->address));
         cli_add_drone_note(&table, entry);
     }
     add_absent_drones(&table, leader, hive_json_find(json, "lost_drones"), "lost", "stopped or unreachable");

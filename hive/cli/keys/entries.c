@@ -1,6 +1,7 @@
 /* hive append: an entry for the users' own state machine. hive trace: what the queens have done with one. */
 #include <inttypes.h>
 
+#include "base/json.h"
 #include "cli/cli.h"
 #include "hive/clock.h"
 #include "hive/events.h"
@@ -86,11 +87,9 @@ struct steps {
 static void add_steps(struct steps *steps, const char *queen, const cJSON *json, int64_t round_trip_us)
 {
     int64_t queen_us = 0;
-    const char *clock = "";
     const cJSON *item;
     hive_json_int(json, "now_us", 0, INT64_MAX, &queen_us, NULL);
-    hive_json_string(json, "clock", &clock, NULL);
-    int64_t offset_us = hive_event_offset_us(clock, queen_us, round_trip_us);
+    int64_t offset_us = hive_event_offset_us(json_text(json, "clock"), queen_us, round_trip_us);
     steps->is_estimated |= offset_us != 0;
     cJSON_ArrayForEach(item, cJSON_GetObjectItemCaseSensitive(json, "steps")) {
         steps->items = hive_realloc(steps->items, steps->count + 1, sizeof *steps->items);

@@ -3,6 +3,7 @@
 
 #include <errno.h>
 
+#include "base/json.h"
 #include "base/task_files.h"
 #include "cli/tasks/files.h"
 #include "cli/tasks/first_lines.h"
@@ -13,9 +14,7 @@
 
 const char *cli_copies_project_of(const cJSON *program)
 {
-    const char *id = "";
-    hive_json_string(program, "project", &id, NULL);
-    return id;
+    return json_text(program, "project");
 }
 
 /* ---- the files that a program has ---- */

@@ -1,6 +1,7 @@
 /* hive data discard: deletes a copy that is not the current one. */
 #include <errno.h>
 
+#include "base/json.h"
 #include "cli/tasks/data_hold.h"
 #include "cli/tasks/data_transfers.h"
 #include "client/data_copy.h"
@@ -36,9 +37,7 @@ static enum hive_exit search_page(cJSON *page, void *context)
     cJSON_ArrayForEach(entry, hive_json_find(page, "copies")) {
         struct data_record copy = {0};
         if (!hive_json_read(entry, data_record_fields, &copy, NULL) && is_wanted(search, &copy)) {
-            const char *advice = "";
-            hive_json_string(entry, "advice", &advice, NULL);
-            snprintf(search->advice, sizeof search->advice, "%s", advice);
+            snprintf(search->advice, sizeof search->advice, "%s", json_text(entry, "advice"));
             search->copy = copy;
             search->count++;
         }

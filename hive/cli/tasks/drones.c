@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/drone_label.h"
+#include "base/json.h"
 #include "cli/tasks/data_hold.h"
 #include "cli/tasks/drones.h"
 #include "cli/tasks/task.h"
@@ -111,12 +112,10 @@ static void search_absent(const cJSON *entries, const char *word, char found[HIV
     char normal[HIVE_ADDRESS_BYTES];
     const cJSON *entry;
     cJSON_ArrayForEach(entry, entries) {
-        const char *address = "", *name = "", *hostname = "";
-        hive_json_string(entry, "hostname", &hostname, NULL);
-        hive_json_string(entry, "address", &address, NULL);
-        hive_json_string(entry, "name", &name, NULL);
+        const char *address = json_text(entry, "address");
+        const char *name = json_text(entry, "name");
         if (strcmp(name, word) == 0 || strcmp(address, hive_address_normalize(word, normal)) == 0 ||
-            (!*found && *word && strcasecmp(hostname, word) == 0))
+            (!*found && *word && strcasecmp(json_text(entry, "hostname"), word) == 0))
             snprintf(found, HIVE_ADDRESS_BYTES, "%s", address);
     }
 }

@@ -5,6 +5,7 @@
 #include <inttypes.h>
 
 #include "base/drone_label.h"
+#include "base/json.h"
 #include "cli/tasks/attachment.h"
 #include "hive/encoding.h"
 #include "hive/http_client.h"
@@ -15,9 +16,7 @@
 
 void reader_take_cluster(struct reader *reader, const cJSON *task)
 {
-    const char *cluster = "";
-    hive_json_string(task, "cluster", &cluster, NULL);
-    snprintf(reader->cluster, sizeof reader->cluster, "%s", cluster);
+    snprintf(reader->cluster, sizeof reader->cluster, "%s", json_text(task, "cluster"));
 }
 
 void reader_end_line(struct reader_label *label)

@@ -3,6 +3,7 @@
 #include <signal.h>
 
 #include "base/drone_label.h"
+#include "base/json.h"
 #include "base/usage.h"
 #include "cli/tasks/task.h"
 #include "hive/clock.h"
@@ -231,10 +232,8 @@ static int add_instance(struct cli_table *table, const cJSON *json, const cJSON 
                         struct hive_error *error)
 {
     struct hive_task task;
-    const char *wanted = "";
-    hive_json_string(json, "service", &wanted, NULL);
     int result = hive_task_read(entry, &task, error);
-    if (!result && strcmp(task.service, wanted) == 0) {
+    if (!result && strcmp(task.service, json_text(json, "service")) == 0) {
         bool has_ended = strcmp(task.state, "pending") == 0 && task.restart_at_ms;
         cli_table_add(table, "%s", task.id);
         cli_table_add(table, "%s", cli_task_state(&task));
@@ -257,9 +256,8 @@ static int add_instance(struct cli_table *table, const cJSON *json, const cJSON 
 
 static enum hive_exit print_instances(const cJSON *json)
 {
-    const char *service = "";
     int64_t replicas = 0;
-    hive_json_string(json, "service", &service, NULL);
+    const char *service = json_text(json, "service");
     hive_json_int(json, "replicas", 0, HIVE_REPLICAS, &replicas, NULL);
     int count = cli_task_instances(json, service);
     if (hive_json_has(json, "replicas"))

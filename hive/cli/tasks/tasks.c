@@ -2,6 +2,7 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "base/usage.h"
 #include "cli/tasks/task.h"
 #include "hive/clock.h"
@@ -141,9 +142,7 @@ static enum hive_exit list_tasks(const struct tasks *tasks)
 
 static uint64_t number_of(const cJSON *entry)
 {
-    const char *id = "";
-    hive_json_string(entry, "id", &id, NULL);
-    return fsm_task_number(id);
+    return fsm_task_number(json_text(entry, "id"));
 }
 
 static bool is_same(const cJSON *a, const cJSON *b)

@@ -3,6 +3,7 @@
 
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cli/tasks/failure.h"
 #include "hive/clock.h"
 #include "hive/json.h"
@@ -216,13 +217,10 @@ static void warn_of_ports(const struct cli *cli, const cJSON *task)
     cJSON *list = cli_get_pages(cli, "/drones?limit=1000", "drones", &ignored);
     cJSON_ArrayForEach(drone, cJSON_GetObjectItemCaseSensitive(list, "drones")) {
         cJSON_ArrayForEach(warning, cJSON_GetObjectItemCaseSensitive(drone, "warnings")) {
-            const char *name = "", *type = "", *detail = "";
-            hive_json_string(drone, "name", &name, NULL);
-            hive_json_string(warning, "type", &type, NULL);
-            hive_json_string(warning, "detail", &detail, NULL);
-            if (strcmp(type, "unpublished") != 0 || strcmp(detail, last) == 0)
+            const char *detail = json_text(warning, "detail");
+            if (strcmp(json_text(warning, "type"), "unpublished") != 0 || strcmp(detail, last) == 0)
                 continue;
-            cli_fail(HIVE_EXIT_OK, "warning from %s: %s", name, detail);
+            cli_fail(HIVE_EXIT_OK, "warning from %s: %s", json_text(drone, "name"), detail);
             last = detail;
         }
     }
