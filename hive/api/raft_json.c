@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "hive/encoding.h"
 #include "hive/json.h"
 #include "hive/memory.h"
@@ -179,13 +180,11 @@ void raft_json_finish(struct raft_json_request *request)
 
 void raft_json_append_reply(struct hive_buffer *json, const struct raft_message *reply)
 {
-    hive_buffer_append_text(json, "{");
-    hive_json_append_fields(json,
-                            reply->type == RAFT_REQUEST_VOTE_REPLY     ? raft_vote_reply_fields
-                            : reply->type == RAFT_APPEND_ENTRIES_REPLY ? raft_append_reply_fields
-                                                                       : raft_term_fields,
-                            NULL, reply);
-    hive_buffer_append_text(json, "}");
+    json_append_struct(json,
+                       reply->type == RAFT_REQUEST_VOTE_REPLY     ? raft_vote_reply_fields
+                       : reply->type == RAFT_APPEND_ENTRIES_REPLY ? raft_append_reply_fields
+                                                                  : raft_term_fields,
+                       reply);
 }
 
 int raft_json_parse_piece(const char *json, size_t bytes, struct snapshot_piece *piece,
@@ -206,7 +205,5 @@ int raft_json_parse_piece(const char *json, size_t bytes, struct snapshot_piece 
 
 void raft_json_append_piece_reply(struct hive_buffer *json, const struct snapshot_piece_reply *reply)
 {
-    hive_buffer_append_text(json, "{");
-    hive_json_append_fields(json, raft_piece_reply_fields, NULL, reply);
-    hive_buffer_append_text(json, "}");
+    json_append_struct(json, raft_piece_reply_fields, reply);
 }

@@ -4,6 +4,7 @@
 
 #include "api/answer.h"
 #include "api/routes.h"
+#include "base/json.h"
 #include "client/replication_events.h"
 #include "hive/api.h"
 #include "hive/clock.h"
@@ -242,9 +243,7 @@ void handle_get_log(struct hive_request *request, void *context)
         log.count++;
     }
     struct hive_buffer json = {0};
-    hive_buffer_append_text(&json, "{");
-    hive_json_append_fields(&json, hive_log_fields, NULL, &log);
-    hive_buffer_append_text(&json, "}");
+    json_append_struct(&json, hive_log_fields, &log);
     hive_request_reply_json(request, 200, &json);
 }
 
@@ -275,9 +274,7 @@ void handle_get_motion(struct hive_request *request, void *context)
         snprintf(sent->to, sizeof sent->to, "%s", to->address);
     }
     struct hive_buffer json = {0};
-    hive_buffer_append_text(&json, "{");
-    hive_json_append_fields(&json, hive_motion_fields, NULL, &motion);
-    hive_buffer_append_text(&json, "}");
+    json_append_struct(&json, hive_motion_fields, &motion);
     hive_request_reply_json(request, 200, &json);
     free(messages);
 }

@@ -7,6 +7,7 @@
 #include "api/answer.h"
 #include "api/drone_tasks.h"
 #include "api/routes.h"
+#include "base/json.h"
 #include "base/parse.h"
 #include "drone/copies.h"
 #include "drone/drone.h"
@@ -41,9 +42,7 @@ static void reply_status(struct transfer *transfer, void *request)
     struct transfer_status status;
     struct hive_buffer json = {0};
     transfer_describe(transfer, &status);
-    hive_buffer_append_text(&json, "{");
-    hive_json_append_fields(&json, transfer_status_fields, NULL, &status);
-    hive_buffer_append_text(&json, "}");
+    json_append_struct(&json, transfer_status_fields, &status);
     hive_request_reply_json(request, 200, &json);
 }
 

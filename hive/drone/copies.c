@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "base/cpu_time.h"
+#include "base/json.h"
 #include "hive/clock.h"
 #include "hive/file.h"
 #include "hive/memory.h"
@@ -241,9 +242,8 @@ static int write_mark(const struct copies *copies, const struct data_mark *mark,
         result = set_in_use(copies, name, error);
     else if (!result && mark->seen.flaw == DATA_FLAW_TORN)
         remove_file(copies, name, IN_USE_FILE);
-    hive_buffer_append_text(&json, "{");
-    hive_json_append_fields(&json, data_identity_fields, NULL, &mark->copy);
-    hive_buffer_append_text(&json, "}\n");
+    json_append_struct(&json, data_identity_fields, &mark->copy);
+    hive_buffer_append_text(&json, "\n");
     if (!result)
         result = write_file(copies, name, IDENTITY_FILE, json.data, error);
     char *identity = path_of(copies, name, IDENTITY_FILE);

@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "hive/file.h"
 #include "hive/json.h"
 #include "hive/memory.h"
@@ -86,9 +87,8 @@ int task_directory_write_json(const char *directory, const char *name, const str
                               const void *source)
 {
     struct hive_buffer json = {0};
-    hive_buffer_append_text(&json, "{");
-    hive_json_append_fields(&json, fields, NULL, source);
-    hive_buffer_append_text(&json, "}\n");
+    json_append_struct(&json, fields, source);
+    hive_buffer_append_text(&json, "\n");
     int result = task_directory_write(directory, name, json.data, json.size);
     hive_buffer_finish(&json);
     return result;

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "hive/buffer.h"
 #include "hive/file.h"
 #include "hive/json.h"
@@ -42,9 +43,8 @@ int machine_claim(const struct hive_cluster_file *cluster_file, struct hive_erro
     const struct machine own = this_machine();
     struct hive_buffer json = {0};
     char *path = hive_cluster_file_path(cluster_file, FILE_NAME);
-    hive_buffer_append_text(&json, "{");
-    hive_json_append_fields(&json, fields, NULL, &own);
-    hive_buffer_append_text(&json, "}\n");
+    json_append_struct(&json, fields, &own);
+    hive_buffer_append_text(&json, "\n");
     int result = hive_file_write(path, json.data, json.size, 0600, error);
     hive_buffer_finish(&json);
     free(path);

@@ -6,6 +6,7 @@
 #include <sys/param.h>
 
 #include "base/drone_label.h"
+#include "base/json.h"
 #include "base/usage.h"
 #include "cli/progress.h"
 #include "hive/clock.h"
@@ -175,9 +176,7 @@ int data_link_open(struct data_link *link, const char *name, bool is_incoming, s
     struct hive_buffer json = {0};
     memcpy(order.directory, link->site.directory, sizeof order.directory);
     snprintf(order.name, sizeof order.name, "%s", name);
-    hive_buffer_append_text(&json, "{");
-    hive_json_append_fields(&json, transfer_order_fields, NULL, &order);
-    hive_buffer_append_text(&json, "}");
+    json_append_struct(&json, transfer_order_fields, &order);
     const struct hive_http_request request = {.method = "POST",
                                               .content_type = "application/json",
                                               .body = json.data,

@@ -9,6 +9,9 @@
 /* The field if it is a string, or else "". The document owns it. */
 const char *json_text(const cJSON *object, const char *name);
 
+/* Appends the struct at `source` as a whole object: the result of hive_json_append_fields in braces. */
+void json_append_struct(struct hive_buffer *json, const struct hive_json_field *fields, const void *source);
+
 /* Finds a field that is of the type which `is_type` checks. */
 int json_find_typed(const cJSON *object, const char *name, cJSON_bool (*is_type)(const cJSON *),
                     const char *type, const cJSON **item, struct hive_error *error);

@@ -269,9 +269,7 @@ static void append_items(struct hive_buffer *json, const struct hive_json_field 
             append_name(json, items + field->fields->offset);
         else if (i)
             hive_buffer_append(json, ",", 1);
-        hive_buffer_append(json, "{", 1);
-        hive_json_append_fields(json, field->fields + is_map, NULL, items);
-        hive_buffer_append(json, "}", 1);
+        json_append_struct(json, field->fields + is_map, items);
     }
     hive_buffer_append(json, is_map ? "}" : "]", 1);
 }
@@ -341,6 +339,13 @@ void hive_json_append_fields(struct hive_buffer *json, const struct hive_json_fi
         append_name(json, field->name);
         append_value(json, field, source);
     }
+}
+
+void json_append_struct(struct hive_buffer *json, const struct hive_json_field *fields, const void *source)
+{
+    hive_buffer_append(json, "{", 1);
+    hive_json_append_fields(json, fields, NULL, source);
+    hive_buffer_append(json, "}", 1);
 }
 
 /* ---- views ---- */

@@ -6,6 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json.h"
+
 #define MOST_PERCENT 1e7
 
 #define USAGE(member, flag)                                                                                  \
@@ -37,10 +39,7 @@ void hive_usage_finish(struct hive_usage *usage)
 
 static void append_object(struct hive_buffer *json, const struct hive_usage *usage)
 {
-    hive_buffer_append_text(json, "{");
-    hive_json_append_fields(json, usage->program_count ? hive_usage_fields : hive_usage_fields + 1, NULL,
-                            usage);
-    hive_buffer_append_text(json, "}");
+    json_append_struct(json, usage->program_count ? hive_usage_fields : hive_usage_fields + 1, usage);
 }
 
 void hive_usage_append(struct hive_buffer *json, const struct hive_usage *usage)

@@ -4,6 +4,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "client/clusters.h"
 #include "hive/address.h"
 #include "hive/api.h"
@@ -177,9 +178,7 @@ out:
 char *hive_cluster_file_node_json(const struct hive_cluster_file_node *node)
 {
     struct hive_buffer json = {0};
-    hive_buffer_append_text(&json, "{");
-    hive_json_append_fields(&json, node_fields, NULL, node);
-    hive_buffer_append_text(&json, "}");
+    json_append_struct(&json, node_fields, node);
     return hive_buffer_take(&json);
 }
 

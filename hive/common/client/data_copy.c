@@ -1,6 +1,7 @@
 /* The documents about copies of data, and the checks that a drone makes before it changes or uses one. */
 #include "client/data_copy.h"
 
+#include "base/json.h"
 #include "hive/clock.h"
 #include "hive/memory.h"
 
@@ -122,9 +123,7 @@ void data_copies_append_page(const struct data_copies *copies, const char *after
     page.has_more = page.count > most;
     if (page.has_more)
         page.count = most;
-    hive_buffer_append_text(json, "{");
-    hive_json_append_fields(json, data_copies_fields, NULL, &page);
-    hive_buffer_append_text(json, "}");
+    json_append_struct(json, data_copies_fields, &page);
 }
 
 bool data_copy_admits(const struct data_copy *found, uint64_t generation)

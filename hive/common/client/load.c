@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "base/json.h"
 #include "hive/file.h"
 
 #define FILE_BYTES 4096
@@ -41,9 +42,7 @@ cJSON *load_json(const struct load_figures *figures)
     struct hive_buffer text = {0};
     if (!figures->rate)
         return cJSON_CreateNull();
-    hive_buffer_append_text(&text, "{");
-    hive_json_append_fields(&text, load_fields, NULL, figures);
-    hive_buffer_append_text(&text, "}");
+    json_append_struct(&text, load_fields, figures);
     cJSON *json = hive_json_parse_object(text.data, text.size, NULL);
     hive_buffer_finish(&text);
     return json;
