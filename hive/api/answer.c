@@ -325,6 +325,13 @@ void answer_full(struct hive_request *request, int cap, const char *what)
     hive_buffer_finish(&detail);
 }
 
+cJSON *answer_parse_body(const struct hive_request *request, struct hive_error *error)
+{
+    size_t bytes;
+    const char *body = hive_request_body(request, &bytes);
+    return hive_json_parse_body(body, bytes, error);
+}
+
 cJSON *answer_parse_public_body(struct hive_request *request, struct hive_error *error)
 {
     size_t bytes;

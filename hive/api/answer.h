@@ -52,6 +52,10 @@ bool answer_if_crowded(struct hive_request *request, enum fsm_command_type type,
  * the limit of keys may be the cause, so the answer mentions it, too. */
 void answer_full(struct hive_request *request, int cap, const char *what);
 
+/* Parses the body of a request as a JSON object, which the caller owns. Returns NULL with a message if the
+ * body is invalid. */
+cJSON *answer_parse_body(const struct hive_request *request, struct hive_error *error);
+
 /* The JSON body of a request that needs no token, which the caller owns. NULL, with a message: it is invalid,
  * or has more values than this client may send. */
 cJSON *answer_parse_public_body(struct hive_request *request, struct hive_error *error);

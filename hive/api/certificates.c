@@ -126,11 +126,9 @@ void handle_make_join_tokens(struct hive_request *request, void *context)
 {
     const struct node *node = context;
     struct hive_error error;
-    size_t bytes;
-    const char *body = hive_request_body(request, &bytes);
     if (answer_if_powerless(request, node))
         return;
-    cJSON *json = hive_json_parse_body(body, bytes, &error);
+    cJSON *json = answer_parse_body(request, &error);
     if (json)
         number_tokens(node->queen, cJSON_IsTrue(cJSON_GetObjectItemCaseSensitive(json, "replace")),
                       on_numbered, request);
@@ -265,8 +263,6 @@ static void certify(struct hive_request *request, enum applicant applicant, cons
 static void on_current(const struct queen_answer *answer, void *context)
 {
     struct hive_request *request = context;
-    size_t bytes;
-    const char *body = hive_request_body(request, &bytes);
     /* Not forwarded: the leader must see the client's own address. */
     if (answer_redirect(request, answer) || answer_unless_done(request, answer))
         return;
@@ -277,7 +273,7 @@ static void on_current(const struct queen_answer *answer, void *context)
         return;
     }
     struct hive_error error;
-    cJSON *json = hive_json_parse_body(body, bytes, &error);
+    cJSON *json = answer_parse_body(request, &error);
     if (json)
         certify(request, applicant, answer->fsm, json);
     else

@@ -2,6 +2,7 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "api/answer.h"
 #include "api/drone_tasks.h"
 #include "api/routes.h"
 #include "api/task_fields.h"
@@ -116,11 +117,10 @@ void handle_run_command(struct hive_request *request, void *context)
     const struct node *node = context;
     struct hive_error error;
     uint32_t attempt;
-    size_t bytes;
     if (node->drone && !drone_tasks_check_pass(request, node))
         return;
-    const char *name = hive_request_segment(request, 1, NULL), *body = hive_request_body(request, &bytes);
-    cJSON *json = hive_json_parse_body(body, bytes, &error);
+    const char *name = hive_request_segment(request, 1, NULL);
+    cJSON *json = answer_parse_body(request, &error);
     if (!node->drone) {
         hive_request_reply_problem(request, 400, "wrong-mode",
                                    "a command goes to the task's drone: GET /tasks/ID has the address");

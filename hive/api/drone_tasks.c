@@ -147,11 +147,9 @@ void handle_do_task(struct hive_request *request, void *context)
             "this node is a queen and does not run tasks; submit one with POST /submit_task");
         return;
     }
-    size_t bytes;
-    const char *body = hive_request_body(request, &bytes);
     struct hive_error error;
     struct task_order order = {0};
-    cJSON *json = hive_json_parse_body(body, bytes, &error);
+    cJSON *json = answer_parse_body(request, &error);
     if (!json || task_fields_unseal(request, json, &error) || parse_order(json, &order, &error)) {
         hive_request_reply_problem(request, 400, "bad-request", "%s", error.message);
     } else {
@@ -239,12 +237,10 @@ void drone_tasks_stop(struct hive_request *request, struct node *node)
 {
     if (!check_sender_of_order(request))
         return;
-    size_t bytes;
-    const char *body = hive_request_body(request, &bytes);
     struct hive_error error;
     int64_t attempt = 0;
     struct task_order order = {.id = hive_request_segment(request, 0, NULL)};
-    cJSON *json = hive_json_parse_body(body, bytes, &error);
+    cJSON *json = answer_parse_body(request, &error);
     if (!json || hive_json_int(json, "attempt", 1, UINT32_MAX, &attempt, &error) ||
         parse_leadership(json, &order, &error)) {
         hive_request_reply_problem(request, 400, "bad-request",
@@ -272,11 +268,9 @@ void handle_publish(struct hive_request *request, void *context)
                                    "this node is a queen; only drones publish ports");
         return;
     }
-    size_t bytes;
-    const char *body = hive_request_body(request, &bytes);
     struct hive_error error = {{0}};
     struct task_order order = {0};
-    cJSON *json = hive_json_parse_body(body, bytes, &error);
+    cJSON *json = answer_parse_body(request, &error);
     int code = json ? parse_leadership(json, &order, &error) : -EINVAL;
     if (!code)
         code = drone_publish(node->drone, &order, json, reply_published, request, &error);
@@ -343,12 +337,10 @@ void handle_mark_copy(struct hive_request *request, void *context)
     const struct node *node = context;
     if (answer_unless_keeper(request, node))
         return;
-    size_t bytes;
-    const char *body = hive_request_body(request, &bytes);
     struct hive_error error = {{0}};
     struct task_order order = {0};
     struct data_mark mark = {0};
-    cJSON *json = hive_json_parse_body(body, bytes, &error);
+    cJSON *json = answer_parse_body(request, &error);
     int code = !json || parse_leadership(json, &order, &error)
                    ? -EINVAL
                    : hive_json_read(json, data_mark_fields, &mark, &error);
@@ -432,9 +424,7 @@ static int parse_input(struct hive_request *request, int64_t *from, struct hive_
                        struct hive_error *error)
 {
     static const char *const known[] = {"from", "input", "input_encoding", NULL};
-    size_t bytes;
-    const char *body = hive_request_body(request, &bytes);
-    cJSON *json = hive_json_parse_body(body, bytes, error);
+    cJSON *json = answer_parse_body(request, error);
     bool is_wrong = !json || task_fields_unseal(request, json, error) ||
                     hive_json_check_names(json, "the body", known, error) ||
                     (json->child && (hive_json_int(json, "from", 0, INT64_MAX, from, error) ||

@@ -358,15 +358,13 @@ static void on_machine(const struct queen_answer *answer, void *context)
 void handle_register(struct hive_request *request, void *context)
 {
     struct node *node = context;
-    size_t bytes;
-    const char *body = hive_request_body(request, &bytes);
     struct hive_error error;
     if (answer_if_drone(request, node))
         return;
     struct registration *registration = hive_calloc(1, sizeof *registration);
     registration->request = request;
     registration->node = node;
-    registration->json = hive_json_parse_body(body, bytes, &error);
+    registration->json = answer_parse_body(request, &error);
     if (!registration->json || parse(registration, &error)) {
         hive_request_reply_problem(request, 400, "bad-request", "%s", error.message);
         finish(registration);

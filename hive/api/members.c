@@ -168,14 +168,12 @@ static bool is_too_old(struct hive_request *request, const struct node *node, co
 void handle_add_member(struct hive_request *request, void *context)
 {
     struct node *node = context;
-    size_t bytes;
-    const char *body = hive_request_body(request, &bytes);
     struct hive_error error;
     if (answer_if_drone(request, node))
         return;
     struct change *change = new_change(request, node, RAFT_CHANGE_ADD);
     struct raft_member *member = &change->change.member;
-    cJSON *json = hive_json_parse_body(body, bytes, &error);
+    cJSON *json = answer_parse_body(request, &error);
     int code = json ? parse_addition(json, member, &error) : -EINVAL;
     bool too_old = code == 0 && is_too_old(request, node, json);
     enum address_use use = code ? ADDRESS_FREE : check_address(node, member);

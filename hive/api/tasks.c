@@ -360,14 +360,13 @@ void handle_restart_task(struct hive_request *request, void *context)
 void handle_update_task(struct hive_request *request, void *context)
 {
     struct node *node = context;
-    size_t bytes;
-    const char *id = hive_request_segment(request, 0, NULL), *body = hive_request_body(request, &bytes);
+    const char *id = hive_request_segment(request, 0, NULL);
     struct fsm_command command = {.type = FSM_TASK_SUBMIT};
     struct hive_error error;
     char *spec = NULL;
     if (answer_if_drone(request, node))
         return;
-    cJSON *json = hive_json_parse_body(body, bytes, &error);
+    cJSON *json = answer_parse_body(request, &error);
     cJSON_DeleteItemFromObjectCaseSensitive(json, "replicas"); /* ignored, so 0 is valid, too */
     if (!json || task_fields_unseal(request, json, &error) || parse_work(json, &command, &spec, &error)) {
         hive_request_reply_problem(request, 400, "bad-request", "%s", error.message);
@@ -407,14 +406,13 @@ void handle_rollback_task(struct hive_request *request, void *context)
 void handle_scale_task(struct hive_request *request, void *context)
 {
     struct node *node = context;
-    size_t bytes;
-    const char *id = hive_request_segment(request, 0, NULL), *body = hive_request_body(request, &bytes);
+    const char *id = hive_request_segment(request, 0, NULL);
     struct fsm_command command = {.type = FSM_TASK_SCALE, .task = fsm_task_number(id)};
     struct hive_error error;
     int64_t replicas = 0;
     if (answer_if_drone(request, node))
         return;
-    cJSON *json = hive_json_parse_body(body, bytes, &error);
+    cJSON *json = answer_parse_body(request, &error);
     if (!json || hive_json_int(json, "replicas", 0, HIVE_REPLICAS, &replicas, &error)) {
         hive_request_reply_problem(request, 400, "bad-request", "%s", error.message);
     } else if (command.task == 0) {
