@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "hive/clock.h"
 #include "hive/file.h"
 #include "hive/memory.h"
@@ -206,10 +207,7 @@ static struct hive_process find_monitor(const char *directory)
 
 static bool is_container(const char *directory)
 {
-    char *path = hive_format("%s/" SUPERVISOR_REMOVAL_FILE, directory);
-    bool exists = access(path, F_OK) == 0;
-    free(path);
-    return exists;
+    return file_exists_in(directory, SUPERVISOR_REMOVAL_FILE);
 }
 
 void measure_program(struct measurement *measurement, struct hive_process supervisor, const char *directory)

@@ -5,6 +5,7 @@
 #include <poll.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "drone/transfer.h"
 #include "hive/clock.h"
 #include "hive/log.h"
@@ -191,9 +192,7 @@ int transfers_clone(struct transfers *transfers, const struct data_mark *mark, s
         if (mark->is_comparison && !has_failed)
             return 0;
     }
-    char *path = hive_format("%s/%s", transfers->store->directory, order.clone);
-    bool exists = access(path, F_OK) == 0;
-    free(path);
+    bool exists = file_exists_in(transfers->store->directory, order.clone);
     if (exists && !mark->is_comparison)
         return 0;
     return transfers_begin(transfers, &order, &(struct transfer *){0}, error) == -EIO ? -EIO : -EBUSY;

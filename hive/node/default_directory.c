@@ -10,6 +10,7 @@
 #include <sys/file.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "client/drone_features.h"
 #include "hive/certificate.h"
 #include "hive/file.h"
@@ -17,14 +18,6 @@
 #include "hive/memory.h"
 #include "security/authority.h"
 #include "store/directory.h"
-
-static bool has_file(const char *directory, const char *name)
-{
-    char *path = hive_format("%s/%s", directory, name);
-    bool exists = access(path, F_OK) == 0;
-    free(path);
-    return exists;
-}
 
 static bool is_locked(const char *directory, const char *name)
 {
@@ -40,9 +33,9 @@ static bool is_locked(const char *directory, const char *name)
 static bool has_data_of(const char *directory, enum hive_mode mode)
 {
     if (mode == HIVE_MODE_QUEEN)
-        return has_file(directory, DIRECTORY_IDENTITY_NAME);
-    return has_file(directory, DRONE_STORE_FOLDER) ||
-           (has_file(directory, "tls/node.pem") && !has_file(directory, "tls/ca-key.pem"));
+        return file_exists_in(directory, DIRECTORY_IDENTITY_NAME);
+    return file_exists_in(directory, DRONE_STORE_FOLDER) ||
+           (file_exists_in(directory, "tls/node.pem") && !file_exists_in(directory, "tls/ca-key.pem"));
 }
 
 static bool is_of_cluster(const char *directory, const struct hive_join_token *token)
@@ -63,7 +56,7 @@ static bool fits(const struct node_config *config, const char *directory)
         return false;
     if (identity && identity->joining && !is_of_cluster(directory, identity->joining))
         return false;
-    if (config->restore && !has_file(directory, "restored-from"))
+    if (config->restore && !file_exists_in(directory, "restored-from"))
         return false;
     return !is_locked(directory, "tls/lock") && !is_locked(directory, DIRECTORY_LOCK_NAME) &&
            !is_locked(directory, "tasks/lock");

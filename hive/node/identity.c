@@ -10,6 +10,7 @@
 
 #include "api/join_commands.h"
 #include "api/node.h"
+#include "base/file.h"
 #include "client/address_list.h"
 #include "drone/drone.h"
 #include "drone/record.h"
@@ -249,10 +250,7 @@ static int check_cluster(const struct identity *identity, const struct node_conf
 
 static bool has_run(const struct node_config *config)
 {
-    char *path = hive_format("%s/" DIRECTORY_IDENTITY_NAME, config->data_directory);
-    bool exists = access(path, F_OK) == 0;
-    free(path);
-    return exists;
+    return file_exists_in(config->data_directory, DIRECTORY_IDENTITY_NAME);
 }
 
 /* Only queens have the authority's key, and they get it before their certificate. */

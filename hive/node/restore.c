@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "client/backup_folder.h"
 #include "hive/file.h"
 #include "hive/log.h"
@@ -62,10 +63,7 @@ static bool is_origin(const char *origin_path, const char *backup, const struct 
 
 static bool has_queen(const char *directory)
 {
-    char *identity = hive_format("%s/" DIRECTORY_IDENTITY_NAME, directory);
-    bool exists = access(identity, F_OK) == 0;
-    free(identity);
-    return exists;
+    return file_exists_in(directory, DIRECTORY_IDENTITY_NAME);
 }
 
 static int copy_file(const char *from, const char *to, const char *name, struct hive_error *error)

@@ -14,6 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "client/survey.h"
 #include "hive/api.h"
 #include "hive/file.h"
@@ -301,10 +302,7 @@ static int copy_certificates(const char *from, const char *to, struct hive_error
 
 static bool has_mark(const char *directory)
 {
-    char *path = hive_format("%s/" MARK_NAME, directory);
-    bool is_there = access(path, F_OK) == 0;
-    free(path);
-    return is_there;
+    return file_exists_in(directory, MARK_NAME);
 }
 
 static int replace(const struct queen_new_cluster *config, const struct queen_data *data,

@@ -23,6 +23,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "base/kernel.h"
 #include "client/drone_features.h"
 #include "hive/clock.h"
@@ -731,9 +732,7 @@ int supervisor_main(const char *directory)
     if (!result)
         result = task_terms_read(directory, &supervisor.terms);
     supervisor.data = task_directory_read(directory, TASK_DATA_FILE);
-    char *removal = hive_format("%s/" SUPERVISOR_REMOVAL_FILE, directory);
-    supervisor.is_container = access(removal, F_OK) == 0;
-    free(removal);
+    supervisor.is_container = file_exists_in(directory, SUPERVISOR_REMOVAL_FILE);
     int claimed = result ? result : task_directory_claim(directory);
     if (!claimed)
         started = run(&supervisor, mask);

@@ -13,6 +13,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "base/state_place.h"
 #include "cluster/machine.h"
 #include "hive/buffer.h"
@@ -329,9 +330,7 @@ static int take_next_name(struct cluster *cluster, const char *state, bool is_ra
             snprintf(name, sizeof name, "run-%06x", (unsigned)hive_random_below(1 << 24));
         else
             names_choose(taken, count, name);
-        char *path = hive_format("%s/%s", state, name);
-        bool was_there = access(path, F_OK) == 0;
-        free(path);
+        bool was_there = file_exists_in(state, name);
         result = take_directory(cluster, state, name, error);
         if (!result || !was_there)
             break;

@@ -16,6 +16,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "hive/address.h"
 #include "hive/buffer.h"
 #include "hive/certificate.h"
@@ -168,9 +169,7 @@ struct hosts {
 static char *libraries_of(const char *program)
 {
     char *lib = hive_format("%.*s/../lib/hive", (int)(strrchr(program, '/') - program), program);
-    char *packed = hive_format("%s/hive.program", lib);
-    bool is_packed = access(packed, F_OK) == 0;
-    free(packed);
+    bool is_packed = file_exists_in(lib, "hive.program");
     if (is_packed)
         return lib;
     free(lib);

@@ -14,6 +14,7 @@
 #include <sys/statfs.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "base/state_place.h"
 #include "hive/memory.h"
 #include "hive/random.h"
@@ -571,4 +572,12 @@ char *hive_file_state_directory(struct hive_error *error)
     state_place_advise(error, -EPERM, STATE_PLACE_VARIABLE);
     free(path);
     return NULL;
+}
+
+bool file_exists_in(const char *directory, const char *name)
+{
+    char *path = hive_format("%s/%s", directory, name);
+    bool exists = access(path, F_OK) == 0;
+    free(path);
+    return exists;
 }

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "base/json.h"
 #include "hive/file.h"
 #include "hive/memory.h"
@@ -36,10 +37,7 @@ long backup_folder_list(const char *folder, struct hive_strings *names)
 
 static bool has_contents(const char *directory)
 {
-    char *path = hive_format("%s/" BACKUP_CONTENTS, directory);
-    bool exists = access(path, F_OK) == 0;
-    free(path);
-    return exists;
+    return file_exists_in(directory, BACKUP_CONTENTS);
 }
 
 char *backup_folder_find(const char *path, struct hive_error *error)
