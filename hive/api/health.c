@@ -8,6 +8,7 @@
 #include "api/routes.h"
 #include "api/usage.h"
 #include "base/drone_label.h"
+#include "base/json.h"
 #include "drone/drone.h"
 #include "faults/faults.h"
 #include "hive/clock.h"
@@ -37,15 +38,6 @@ static void append_common(struct hive_buffer *json, const struct node *node, boo
         is_ready ? "READY" : "NOT_READY", HIVE_VERSION, hive_mode_names[node->config->mode], id,
         node->address, (int)node->process.pid, node->process.started_at,
         hive_clock_monotonic_ms() - node->started_ms, now_ms);
-}
-
-static void append_text(struct hive_buffer *json, const char *name, const char *text)
-{
-    hive_buffer_format(json, ",\"%s\":", name);
-    if (*text)
-        hive_json_append_string(json, text, strlen(text));
-    else
-        hive_buffer_append_text(json, "null");
 }
 
 /* The hashes need the token: from those before and after a write, a short value can be computed. */
@@ -114,8 +106,8 @@ static void append_transitions(struct hive_buffer *json, const struct queen_stat
         hive_buffer_format(json, "%s{\"time_ms\":%" PRId64 ",\"term\":%" PRIu64 ",\"state\":\"%s\"",
                            i > 0 ? "," : "", transition->time_ms, transition->transition.term,
                            role_name(transition->transition.role));
-        append_text(json, "reason", transition->transition.reason);
-        append_text(json, "reason_code", hive_reason_names[transition->transition.reason_code]);
+        json_append_text_field(json, "reason", transition->transition.reason);
+        json_append_text_field(json, "reason_code", hive_reason_names[transition->transition.reason_code]);
         hive_buffer_append_text(json, "}");
     }
     hive_buffer_append_text(json, "]");
@@ -154,7 +146,7 @@ static bool append_drone(const struct drone_status *drone, void *context)
     hive_json_append_string(json, drone->name, strlen(drone->name));
     const char *hostname = fsm_drone_hostname(queen_state(drones->node->queen), drone->address);
     if (*hostname)
-        append_text(json, "hostname", hostname);
+        json_append_text_field(json, "hostname", hostname);
     hive_buffer_format(json, ",\"state\":\"%s\",\"last_seen_ms\":%" PRId64 ",\"running\":%d%s",
                        hive_drone_state_names[drone->is_suspect ? HIVE_DRONE_SUSPECT : HIVE_DRONE_HEALTHY],
                        drone->silent_ms < 0 ? 0 : drones->now_ms - drone->silent_ms, drone->running,
@@ -273,10 +265,10 @@ static void append_lost_drone(const struct fsm_drone *drone, void *context)
         return;
     lost->last_label = drone_label(drone->name, drone->hostname, drone->address);
     hive_buffer_format(lost->json, "%s{\"lost_at_ms\":%" PRId64, lost->count++ ? "," : "", lost_at_ms);
-    append_text(lost->json, "address", drone->address);
-    append_text(lost->json, "name", drone->name);
+    json_append_text_field(lost->json, "address", drone->address);
+    json_append_text_field(lost->json, "name", drone->name);
     if (*drone->hostname)
-        append_text(lost->json, "hostname", drone->hostname);
+        json_append_text_field(lost->json, "hostname", drone->hostname);
     hive_buffer_append_text(lost->json, "}");
 }
 
@@ -289,7 +281,7 @@ static void append_lost_drones(struct hive_buffer *json, const struct node *node
     struct lost_drones stopped = {.json = json, .clock = lost.clock, .are_stopped = true, .last_label = ""};
     fsm_drone_each_lost(queen_state(node->queen), append_lost_drone, &stopped);
     hive_buffer_format(json, "],\"stopped_drone_count\":%d", stopped.count);
-    append_text(json, "last_stopped_drone", stopped.last_label);
+    json_append_text_field(json, "last_stopped_drone", stopped.last_label);
 }
 
 /* Returns the time in the answer. */
@@ -302,10 +294,10 @@ static int64_t append_queen(struct hive_buffer *json, const struct node *node, b
     append_common(json, node, node_queen_is_ready(&status), id, status.now_ms);
     hive_buffer_format(json, ",\"raft_state\":\"%s\",\"term\":%" PRIu64 ",\"standing\":\"%s\"",
                        state_name(&status), status.term, membership_status_names[status.standing]);
-    append_text(json, "reason", status.reason);
-    append_text(json, "reason_code", hive_reason_names[status.reason_code]);
-    append_text(json, "leader", status.leader);
-    append_text(json, "voted_for", status.voted_for);
+    json_append_text_field(json, "reason", status.reason);
+    json_append_text_field(json, "reason_code", hive_reason_names[status.reason_code]);
+    json_append_text_field(json, "leader", status.leader);
+    json_append_text_field(json, "voted_for", status.voted_for);
     hive_buffer_format(json, ",\"durable_term\":%" PRIu64 ",\"last_heartbeat\":%" PRId64, status.durable_term,
                        status.last_heartbeat_ms);
     append_log(json, node->queen, &status, has_token);
@@ -316,8 +308,8 @@ static int64_t append_queen(struct hive_buffer *json, const struct node *node, b
     char detail[HIVE_REASON_BYTES];
     shortfall_describe(node->controller, all, worst, detail, sizeof detail);
     append_tasks(json, &tasks, all->waiting_ms);
-    append_text(json, "shortfall", shortfall_terms[worst].name);
-    append_text(json, "shortfall_detail", detail);
+    json_append_text_field(json, "shortfall", shortfall_terms[worst].name);
+    json_append_text_field(json, "shortfall_detail", detail);
     append_warnings(json, &status);
     append_transitions(json, &status);
     hive_buffer_format(json, ",\"last_event\":%" PRIu64, queen_trace(node->queen)->event_count);
@@ -360,8 +352,8 @@ static void reply_state(struct hive_request *request, bool is_good, const char *
 {
     struct hive_buffer json = {0};
     hive_buffer_format(&json, "{\"status\":\"%s\"", is_good ? "READY" : "NOT_READY");
-    append_text(&json, "leader", leader);
-    append_text(&json, "reason", is_good ? "" : reason);
+    json_append_text_field(&json, "leader", leader);
+    json_append_text_field(&json, "reason", is_good ? "" : reason);
     hive_buffer_append_text(&json, "}");
     hive_request_reply_json(request, is_good ? 200 : 503, &json);
 }

@@ -8,6 +8,7 @@
 #include "api/routes.h"
 #include "api/task_fields.h"
 #include "api/tasks.h"
+#include "base/json.h"
 #include "base/released_texts.h"
 #include "base/usage.h"
 #include "client/task.h"
@@ -20,15 +21,6 @@
 #include "scheduler/policy.h"
 #include "scheduler/publisher.h"
 #include "scheduler/schedules.h"
-
-static void append_text_or_null(struct hive_buffer *json, const char *name, const char *text)
-{
-    hive_buffer_format(json, ",\"%s\":", name);
-    if (text && *text)
-        hive_json_append_string(json, text, strlen(text));
-    else
-        hive_buffer_append_text(json, "null");
-}
 
 /* The text of the task, or its command line, for the caller to free. */
 static char *describe_work(const struct fsm_task *task)
@@ -394,7 +386,7 @@ static void list_tasks(struct hive_request *request, const struct node *node, co
     char next[HIVE_ID_BYTES];
     fsm_task_id(page.last, next);
     hive_buffer_append_text(&page.json, "]");
-    append_text_or_null(&page.json, "next", page.has_more ? next : NULL);
+    json_append_text_field(&page.json, "next", page.has_more ? next : NULL);
     hive_buffer_append_text(&page.json, "}");
     hive_request_reply_json(request, 200, &page.json);
 }

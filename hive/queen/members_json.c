@@ -6,6 +6,7 @@
 #include <inttypes.h>
 #include <stddef.h>
 
+#include "base/json.h"
 #include "hive/address.h"
 #include "hive/buffer.h"
 #include "hive/error.h"
@@ -28,21 +29,12 @@ const char *const membership_status_names[] = {
 
 /* ---- writing ---- */
 
-static void append_text(struct hive_buffer *json, const char *name, const char *text)
-{
-    hive_buffer_format(json, "\"%s\":", name);
-    if (*text)
-        hive_json_append_string(json, text, strlen(text));
-    else
-        hive_buffer_append_text(json, "null");
-}
-
 static void append_member(struct hive_buffer *json, const struct raft_member *member)
 {
     if (json->data[json->size - 1] == '}')
         hive_buffer_append_text(json, ",");
-    hive_buffer_format(json, "{\"id\":\"%" PRIu64 "\",", member->id);
-    append_text(json, "address", member->address);
+    hive_buffer_format(json, "{\"id\":\"%" PRIu64 "\"", member->id);
+    json_append_text_field(json, "address", member->address);
     hive_buffer_format(json, ",\"kind\":\"%s\"", raft_member_kind_names[member->kind]);
 }
 
@@ -78,10 +70,10 @@ static void append_members(struct hive_buffer *json, const struct queen_status *
 void members_append_json(struct hive_buffer *json, const char *address, const struct queen_status *status,
                          const struct raft_configuration *members, const struct raft_configuration *bootstrap)
 {
-    hive_buffer_format(json, "{\"id\":\"%" PRIu64 "\",", status->id);
-    append_text(json, "address", address);
-    hive_buffer_format(json, ",\"standing\":\"%s\",", membership_status_names[status->standing]);
-    append_text(json, "leader", status->leader);
+    hive_buffer_format(json, "{\"id\":\"%" PRIu64 "\"", status->id);
+    json_append_text_field(json, "address", address);
+    hive_buffer_format(json, ",\"standing\":\"%s\"", membership_status_names[status->standing]);
+    json_append_text_field(json, "leader", status->leader);
     hive_buffer_format(json,
                        ",\"now_ms\":%" PRId64 ",\"last_index\":%" PRIu64 ",\"commit_index\":%" PRIu64
                        ",\"configuration\":{\"index\":%" PRIu64 ",",

@@ -14,6 +14,7 @@
 #include "hive/buffer.h"
 #include "hive/limits.h"
 #include "hive/memory.h"
+#include "hive/splitmix.h"
 #include "raft/configuration.h"
 #include "raft/raft.h"
 #include "replica/answer.h"
@@ -749,15 +750,6 @@ static void transfer_stop(struct replica *replica)
 #define APPLY_BYTES       ((size_t)2 * 1024 * 1024)
 #define APPLY_ENTRY_BYTES 2048
 
-static uint64_t next_random(struct replica *replica)
-{
-    /* splitmix64. The seed determines all numbers. */
-    uint64_t z = replica->random_state += 0x9e3779b97f4a7c15;
-    z = (z ^ (z >> 30)) * 0xbf58476d1ce4e5b9;
-    z = (z ^ (z >> 27)) * 0x94d049bb133111eb;
-    return z ^ (z >> 31);
-}
-
 /* After loading a snapshot: the log hash continues from its last entry. */
 static void restart_log_hash(struct replica *replica, const struct raft_snapshot *snapshot)
 {
@@ -900,7 +892,7 @@ void replica_step(struct replica *replica, struct raft_event *event, struct repl
                   struct raft_update *update)
 {
     event->now_ms = replica->now_ms;
-    event->random = next_random(replica);
+    event->random = hive_mix_next(&replica->random_state);
     replica->changes++;
     if (replica->is_halted) {
         *update = (struct raft_update){.status = RAFT_NOT_LEADER};

@@ -2,6 +2,7 @@
 #include "scheduler/drone_health.h"
 
 #include <assert.h>
+#include <sys/param.h>
 
 #include "base/array.h"
 #include "base/drone_label.h"
@@ -403,16 +404,6 @@ void drone_health_keep(struct drone_health *health, struct live_drone *drone, in
     enter_list(health, drone);
 }
 
-static int64_t earlier(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
-static int64_t later(int64_t a, int64_t b)
-{
-    return a > b ? a : b;
-}
-
 int64_t drone_health_due_ms(struct drone_health *health)
 {
     const struct live_drone *heartbeat = RB_MIN(drone_heartbeats, &health->by_heartbeat);
@@ -420,10 +411,10 @@ int64_t drone_health_due_ms(struct drone_health *health)
                             *suspect = TAILQ_FIRST(&health->suspect);
     int64_t due_ms = heartbeat ? heartbeat->heartbeat_due_ms : INT64_MAX;
     if (failing)
-        due_ms = earlier(due_ms, failing->last_seen_ms + health->suspect_ms + extra_ms(health));
+        due_ms = MIN(due_ms, failing->last_seen_ms + health->suspect_ms + extra_ms(health));
     if (suspect)
-        due_ms = earlier(
-            due_ms, later(suspect->last_seen_ms + drone_health_lost_ms(health), health->next_removal_ms));
+        due_ms =
+            MIN(due_ms, MAX(suspect->last_seen_ms + drone_health_lost_ms(health), health->next_removal_ms));
     return due_ms;
 }
 

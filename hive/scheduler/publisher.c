@@ -204,16 +204,6 @@ static const char *name_of(const struct fsm_task *task, char id[HIVE_ID_BYTES])
     return *task->name ? task->name : id;
 }
 
-static bool has_text(const cJSON *texts, const char *wanted)
-{
-    const cJSON *text;
-    cJSON_ArrayForEach(text, texts) {
-        if (strcmp(text->valuestring, wanted) == 0)
-            return true;
-    }
-    return false;
-}
-
 int publisher_check(struct publisher *publisher, const struct fsm *fsm, struct fsm_bytes spec, uint64_t owner,
                     struct hive_error *error)
 {
@@ -231,7 +221,7 @@ int publisher_check(struct publisher *publisher, const struct fsm *fsm, struct f
             continue;
         }
         for (const cJSON *port = publish->child; port && !result; port = port->next)
-            if (has_text(entry->publish, port->valuestring))
+            if (exec_spec_has_word(entry->publish, port->valuestring))
                 result = hive_error_set(error, -EADDRINUSE,
                                         "%s is already published by %s: stop that, or choose another port",
                                         port->valuestring, name_of(&task, id));

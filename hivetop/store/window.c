@@ -2,6 +2,7 @@
 #include "store/window.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #define HEIGHT_MOST 250
 
@@ -13,11 +14,6 @@ void window_finish(struct window *window)
         hive_buffer_finish(buffers[i]);
     key_list_cut(&window->rows, 0);
     walk_finish(&window->walk);
-}
-
-static size_t smaller(size_t a, size_t b)
-{
-    return a < b ? a : b;
 }
 
 const struct key_entry *window_selected(const struct window *window)
@@ -42,8 +38,7 @@ void window_move(struct window *window, long rows)
     window->move += rows;
     if (window->jump || !window->is_loaded)
         return;
-    long last = (long)smaller(window->rows.count, window->height) - 1,
-         wanted = (long)window->at + window->move;
+    long last = (long)MIN(window->rows.count, window->height) - 1, wanted = (long)window->at + window->move;
     long at = wanted < last ? wanted : last;
     window->at = at > 0 ? (size_t)at : 0;
     window->move = wanted - (long)window->at;
@@ -59,7 +54,7 @@ static void start_over(struct window *window)
 
 void window_resize(struct window *window, int height)
 {
-    size_t rows = height < 1 ? 1 : smaller((size_t)height, HEIGHT_MOST);
+    size_t rows = height < 1 ? 1 : MIN((size_t)height, HEIGHT_MOST);
     if (rows == window->height)
         return;
     window->height = rows;
@@ -104,7 +99,7 @@ static void read_from(struct window *window, const struct hive_buffer *top, bool
 /* One more key shows whether these are the first ones. */
 static void read_before(struct window *window, const struct hive_buffer *end, size_t count)
 {
-    walk_backward(&window->walk, &window->prefix, end, smaller(count, window->height) + 1);
+    walk_backward(&window->walk, &window->prefix, end, MIN(count, window->height) + 1);
 }
 
 static void begin_walk(struct window *window)
@@ -114,8 +109,7 @@ static void begin_walk(struct window *window)
     else if (!window->is_loaded || (window->jump && !covers(window, &window->target)))
         read_from(window, &window->target, false);
     else if (!window->jump && window->move > 0)
-        read_from(window, &window->rows.items[smaller((size_t)window->move, window->rows.count - 1)].key,
-                  true);
+        read_from(window, &window->rows.items[MIN((size_t)window->move, window->rows.count - 1)].key, true);
     else if (!window->jump && window->move < 0)
         read_before(window, &window->top, (size_t)-window->move);
     else if (window->is_due)
@@ -133,7 +127,7 @@ bool window_ask(struct window *window, struct key_call *call)
         walk_ask(&window->walk, call);
         return true;
     }
-    for (size_t i = 0; i < smaller(window->rows.count, window->height); i++) {
+    for (size_t i = 0; i < MIN(window->rows.count, window->height); i++) {
         const struct key_entry *row = &window->rows.items[i];
         if (row->size < 0 && row->change != '-') {
             call->verb = KEY_GET;
@@ -158,7 +152,7 @@ void window_take_preview(struct key_entry *row, const struct key_entry *from)
     if (!row->lease) /* some systems report it only with the value */
         row->lease = from->lease;
     key_copy(&row->value, &(struct hive_buffer){.data = from->value.data,
-                                                .size = smaller(from->value.size, WINDOW_PREVIEW_BYTES)});
+                                                .size = MIN(from->value.size, WINDOW_PREVIEW_BYTES)});
 }
 
 static void compare_row(const struct window *window, struct key_entry *row, int64_t now_ms)

@@ -375,3 +375,12 @@ char *hive_json_print_and_delete(cJSON *json)
     }
     return text;
 }
+
+void json_append_text_field(struct hive_buffer *json, const char *name, const char *text)
+{
+    hive_buffer_format(json, ",\"%s\":", name);
+    if (text && *text)
+        hive_json_append_string(json, text, strlen(text));
+    else
+        hive_buffer_append_text(json, "null");
+}

@@ -3,13 +3,9 @@
 
 #include <stdint.h>
 #include <string.h>
+#include <sys/param.h>
 
 enum { NAME_BYTES_MAX = 63 }; /* longer names are not compared; no option or verb comes near */
-
-static size_t smaller(size_t a, size_t b)
-{
-    return a < b ? a : b;
-}
 
 /* The number of letters to insert, remove, replace or swap with their neighbour to get from `a` to `b`. */
 static size_t edit_distance(const char *a, const char *b)
@@ -23,10 +19,10 @@ static size_t edit_distance(const char *a, const char *b)
         for (size_t j = 0; j <= b_bytes; j++) {
             size_t least = i + j;
             if (i > 0 && j > 0)
-                least = smaller(smaller(table[i - 1][j], table[i][j - 1]) + 1,
-                                table[i - 1][j - 1] + (a[i - 1] != b[j - 1]));
+                least = MIN(MIN(table[i - 1][j], table[i][j - 1]) + 1,
+                            table[i - 1][j - 1] + (a[i - 1] != b[j - 1]));
             if (i > 1 && j > 1 && a[i - 1] == b[j - 2] && a[i - 2] == b[j - 1])
-                least = smaller(least, table[i - 2][j - 2] + 1);
+                least = MIN(least, table[i - 2][j - 2] + 1);
             table[i][j] = least;
         }
     }

@@ -11,6 +11,7 @@
  * queens remember the key, so it ends before that. */
 #include <assert.h>
 #include <errno.h>
+#include <sys/param.h>
 
 #include "hive/address.h"
 #include "hive/api.h"
@@ -83,11 +84,6 @@ static int64_t left_ms(const struct hive_pending_call *pending)
     return left > 0 ? left : 0;
 }
 
-static int64_t smaller(int64_t a, int64_t b)
-{
-    return a < b ? a : b;
-}
-
 /* Calls back. `pending` may be gone afterwards. */
 static void finish(struct hive_pending_call *pending, enum hive_exit exit_status,
                    const struct hive_error *error)
@@ -152,7 +148,7 @@ static int64_t repeat_ms(const struct hive_pending_call *pending)
 static void begin_doubt(struct hive_pending_call *pending)
 {
     pending->is_in_doubt = true;
-    pending->deadline_ms = smaller(pending->deadline_ms, pending->first_sent_ms + repeat_ms(pending));
+    pending->deadline_ms = MIN(pending->deadline_ms, pending->first_sent_ms + repeat_ms(pending));
 }
 
 /* How long the node may take. A call that can be repeated keeps time for another attempt, at another node
@@ -162,13 +158,13 @@ static int64_t attempt_ms(const struct hive_pending_call *pending)
 {
     int64_t left = left_ms(pending);
     if (pending->call.attempt_ms)
-        return smaller(left, pending->call.attempt_ms);
+        return MIN(left, pending->call.attempt_ms);
     if (pending->call.is_idempotent && pending->target.count > 1 && left * 3 / 5 >= READ_ATTEMPT_MS)
         return left * 3 / 5;
     if (!pending->call.is_keyed)
         return left;
-    int64_t part = smaller(left * 3 / 5, repeat_ms(pending) / 2);
-    return smaller(left, part > ATTEMPT_MS ? part : ATTEMPT_MS);
+    int64_t part = MIN(left * 3 / 5, repeat_ms(pending) / 2);
+    return MIN(left, part > ATTEMPT_MS ? part : ATTEMPT_MS);
 }
 
 static bool is_allowed(const struct hive_pending_call *pending, const char *address)
@@ -378,8 +374,8 @@ static void check_health(struct hive_pending_call *pending)
     snprintf(url, sizeof url, "http://%s/healthz?drones=0", pending->address);
     bool has_others = pending->pause_ms == PAUSE_FIRST_MS && pending->target.count > 1;
     int64_t left = left_ms(pending), probe_ms = pending->is_slow ? PROBE_SLOW_MS : PROBE_TIMEOUT_MS;
-    int64_t timeout_ms = has_others ? smaller(pending->delay_ms + PROBE_FIRST_MS, left / 2)
-                                    : smaller(pending->delay_ms + probe_ms, left);
+    int64_t timeout_ms = has_others ? MIN(pending->delay_ms + PROBE_FIRST_MS, left / 2)
+                                    : MIN(pending->delay_ms + probe_ms, left);
     struct hive_http_request request = {.method = "GET",
                                         .url = url,
                                         .is_anonymous = pending->call.is_anonymous,
@@ -403,7 +399,7 @@ static bool choose(struct hive_pending_call *pending)
         if (pending->next == pending->target.count) {
             pending->next = 0;
             pending->delay_ms = pending->pause_ms;
-            pending->pause_ms = smaller(pending->pause_ms * 2, PAUSE_LONGEST_MS);
+            pending->pause_ms = MIN(pending->pause_ms * 2, PAUSE_LONGEST_MS);
         }
         memcpy(pending->address, pending->target.addresses[pending->next++], sizeof pending->address);
     }
