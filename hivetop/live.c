@@ -1,14 +1,11 @@
 /* The dashboard on a terminal: waits for keys and answers, and draws. */
-#include <errno.h>
 #include <limits.h>
 #include <poll.h>
-#include <stdlib.h>
 #include <unistd.h>
 
 #include "app.h"
 #include "client/clusters.h"
 #include "hive/clock.h"
-#include "hive/process.h"
 #include "model/diagnosis.h"
 #include "model/summary.h"
 #include "screens/screens.h"
@@ -18,7 +15,6 @@
 #include "ui/input.h"
 #include "ui/save.h"
 #include "views/layout.h"
-#include "views/view.h"
 
 /* The configuration is saved after this time without a key, since a busy disk can take long. */
 #define SAVE_MS 1000

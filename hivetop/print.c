@@ -1,7 +1,6 @@
 /* The dashboard without a terminal: frames on standard output, and exports. */
 #include <errno.h>
 #include <langinfo.h>
-#include <stdlib.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
 
@@ -9,7 +8,6 @@
 #include "export/export.h"
 #include "hive/clock.h"
 #include "hive/options.h"
-#include "hive/process.h"
 #include "hive/terminal.h"
 #include "model/diagnosis.h"
 #include "model/summary.h"

@@ -3,7 +3,6 @@
 #define API_DATA_H
 
 #include "api/answer.h"
-#include "state/services.h"
 
 /* The name in the path. Answers 404 and returns false if no data can have it. */
 bool data_read_name(struct hive_request *request, struct fsm_bytes *name);

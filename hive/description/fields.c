@@ -6,7 +6,6 @@
 
 #include "base/nearest.h"
 #include "description/exec_spec.h"
-#include "hive/memory.h"
 
 const struct field *field_find(const char *name)
 {

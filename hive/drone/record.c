@@ -3,7 +3,6 @@
 
 #include "client/address_list.h"
 #include "hive/encoding.h"
-#include "hive/file.h"
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "security/authority.h"

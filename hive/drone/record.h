@@ -3,8 +3,6 @@
 #ifndef DRONE_RECORD_H
 #define DRONE_RECORD_H
 
-#include <stdbool.h>
-
 #include "hive/error.h"
 #include "hive/limits.h"
 #include "hive/options.h"

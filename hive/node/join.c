@@ -10,7 +10,6 @@
 #include "hive/api.h"
 #include "hive/certificate.h"
 #include "hive/clock.h"
-#include "hive/cluster_file.h"
 #include "hive/encoding.h"
 #include "hive/json.h"
 #include "hive/log.h"

@@ -2,7 +2,6 @@
 #include "hive/address.h"
 #include "hive/tls.h"
 #include "queen/status.h"
-#include "raft/configuration.h"
 #include "state/keys.h"
 
 #define SLOW_WRITE_MS      250 /* an election timeout is of the same size */

@@ -2,8 +2,6 @@
  * commands are applied. Once the snapshot is durable, the core drops the log entries that it covers. */
 #include "replica/compaction.h"
 
-#include "state/keys.h"
-
 /* After a failure, the next attempt is delayed. The delay doubles each time. */
 #define RETRY_DELAY_MIN_MS 1000
 #define RETRY_DELAY_MAX_MS 64000

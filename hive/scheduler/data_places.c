@@ -3,8 +3,6 @@
  * that could be this owner's, and after a restore only once a user has confirmed that the drones are back. */
 #include "scheduler/data_places.h"
 
-#include "state/bytes.h"
-
 _Static_assert(DATA_COPY_NAME_BYTES == FSM_DATA_NAME_BYTES, "a copy can have every owner");
 _Static_assert(DATA_CURRENT == 0 && DATA_UNMARKED == 1, "a task may start on only two conditions");
 _Static_assert(DATA_UNKNOWN == 2 && DATA_MISSING == 3 && DATA_EMPTIED == 4, "then come those without files");

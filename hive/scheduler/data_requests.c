@@ -4,7 +4,6 @@
 #include <assert.h>
 #include <inttypes.h>
 
-#include "hive/api.h"
 #include "hive/clock.h"
 #include "hive/log.h"
 #include "hive/memory.h"

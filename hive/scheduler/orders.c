@@ -1,7 +1,6 @@
 /* Orders to start and stop tasks on drones. order_answers.c takes their answers. */
 #include <inttypes.h>
 
-#include "hive/api.h"
 #include "hive/json.h"
 #include "hive/signature.h"
 #include "scheduler/control.h"

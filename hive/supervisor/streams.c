@@ -10,7 +10,6 @@
 #include <unistd.h>
 
 #include "hive/clock.h"
-#include "hive/memory.h"
 #include "supervisor/attachment.h"
 
 #define FIRST_CLIENT_MS 3000

@@ -9,7 +9,6 @@
 
 #include "client/log_reader.h"
 #include "hive/buffer.h"
-#include "hive/json.h"
 #include "hive/log.h"
 #include "hive/memory.h"
 

@@ -4,7 +4,6 @@
 #include <stdio.h>
 #include <sys/wait.h>
 
-#include "hive/encoding.h"
 #include "model/model_private.h"
 
 #define UNOBSERVED_MS 2000 /* between two answers; a shorter time takes no room on the screen */

@@ -5,7 +5,6 @@
 #include "screens/screens.h"
 #include "ui/program_output.h"
 #include "ui/task_poller.h"
-#include "views/usage.h"
 
 #define INDENT        "  "  /* of an instance */
 #define TEXT_COLUMNS  30    /* at least, beside figures: for a name and an address */

@@ -1,7 +1,6 @@
 /* The selection follows its node or event, not its row. */
 #include "ui/selection.h"
 
-#include "hive/memory.h"
 #include "ui/ui.h"
 
 static size_t place_of(const struct model *model, const char *address)

@@ -1,7 +1,6 @@
 /* A write is prepared in `store->write`, so that it is about the key that was selected when it began. */
 #include "ui/store.h"
 
-#include <stdio.h>
 #include <string.h>
 
 void store_finish(struct store *store)

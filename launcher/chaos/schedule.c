@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "hive/api.h"
 #include "hive/memory.h"
 #include "hive/random.h"
 #include "systems/system.h"

@@ -5,7 +5,6 @@
 
 #include "control/targets.h"
 #include "daemon/operation.h"
-#include "hive/api.h"
 #include "hive/buffer.h"
 #include "hive/json.h"
 #include "hive/memory.h"

@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "control/targets.h"
-#include "hive/api.h"
 #include "hive/buffer.h"
 #include "hive/clock.h"
 #include "hive/json.h"

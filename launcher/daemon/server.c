@@ -11,7 +11,6 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "hive/api.h"
 #include "hive/json.h"
 #include "hive/memory.h"
 

@@ -2,7 +2,6 @@
 #include "daemon/startup.h"
 
 #include <errno.h>
-#include <fcntl.h>
 
 #include "client/backup_folder.h"
 #include "hive/buffer.h"

@@ -2,8 +2,6 @@
 #ifndef RUN_COMMAND_H
 #define RUN_COMMAND_H
 
-#include <stdbool.h>
-
 #include "base/child.h"
 #include "hive/api.h"
 #include "hive/cluster_file.h"

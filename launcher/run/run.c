@@ -11,7 +11,6 @@
 #include <string.h>
 
 #include "hive/api.h"
-#include "process/children.h"
 #include "process/ending.h"
 #include "run/artifacts.h"
 #include "run/command.h"

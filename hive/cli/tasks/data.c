@@ -8,7 +8,6 @@
 #include "cli/tasks/data_transfers.h"
 #include "client/data_copy.h"
 #include "client/drone_features.h"
-#include "hive/encoding.h"
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "hive/terminal.h"

@@ -10,7 +10,6 @@
 #include "base/usage.h"
 #include "cli/progress.h"
 #include "hive/clock.h"
-#include "hive/encoding.h"
 #include "hive/memory.h"
 #include "hive/signature.h"
 #include "security/drone_pass.h"

@@ -2,7 +2,6 @@
 #include <errno.h>
 
 #include "cli/tasks/task.h"
-#include "hive/memory.h"
 
 static const char *const formats[] = {"traefik", "prometheus", NULL};
 

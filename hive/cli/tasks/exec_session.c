@@ -14,7 +14,6 @@
 #include "cli/tasks/task.h"
 #include "hive/clock.h"
 #include "hive/http_client.h"
-#include "hive/memory.h"
 #include "hive/signature.h"
 
 #define PART_BYTES (64 * 1024)

@@ -4,7 +4,6 @@
 #include <sys/param.h>
 
 #include "cli/tasks/reader.h"
-#include "hive/memory.h"
 #include "hive/terminal.h"
 
 #define LINES      20

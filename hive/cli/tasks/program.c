@@ -7,7 +7,6 @@
 #include "cli/tasks/copies.h"
 #include "cli/tasks/first_lines.h"
 #include "cli/tasks/port_variables.h"
-#include "hive/memory.h"
 #include "hive/signature.h"
 
 #define REFUSE(...) hive_error_set(error, -EINVAL, __VA_ARGS__)

@@ -7,7 +7,6 @@
 #include "base/drone_label.h"
 #include "base/json.h"
 #include "cli/tasks/attachment.h"
-#include "hive/encoding.h"
 #include "hive/http_client.h"
 #include "hive/memory.h"
 #include "hive/signature.h"

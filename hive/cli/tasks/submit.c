@@ -5,7 +5,6 @@
 #include "hive/clock.h"
 #include "hive/encoding.h"
 #include "hive/json.h"
-#include "hive/memory.h"
 
 struct submit {
     struct cli cli;

@@ -7,7 +7,6 @@
 #include "base/usage.h"
 #include "cli/tasks/task.h"
 #include "hive/clock.h"
-#include "hive/encoding.h"
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "hive/terminal.h"

@@ -5,7 +5,6 @@
 #include <stddef.h>
 
 #include "hive/api.h"
-#include "hive/json.h"
 #include "hive/options.h"
 
 /* Does nothing if the list has the address, or if that is not valid. */

@@ -2,7 +2,6 @@
  * order. */
 #include <arpa/inet.h>
 #include <errno.h>
-#include <strings.h>
 #include <unistd.h>
 
 #include "base/parse.h"

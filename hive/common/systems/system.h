@@ -4,7 +4,6 @@
 #define INTERNAL_SYSTEM_H
 
 #include <stdbool.h>
-#include <stddef.h>
 #include <stdint.h>
 
 #include "client/session.h"

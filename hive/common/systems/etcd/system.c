@@ -7,7 +7,6 @@
 #include "systems/etcd/client.h"
 #include "systems/etcd/launch.h"
 #include "systems/etcd/operate.h"
-#include "systems/systems.h"
 
 /* etcd_health reports a refusal by etcd as -EPERM. */
 static bool recognize(const struct hive_http_response *response)

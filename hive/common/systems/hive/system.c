@@ -2,7 +2,6 @@
 #include "systems/hive/browse.h"
 #include "systems/hive/launch.h"
 #include "systems/hive/operate.h"
-#include "systems/systems.h"
 
 static bool recognize(const struct hive_http_response *response)
 {

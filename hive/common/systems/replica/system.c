@@ -2,7 +2,6 @@
 #include "hive/memory.h"
 #include "systems/hive/launch.h"
 #include "systems/hive/operate.h"
-#include "systems/systems.h"
 
 static void command(const struct hive_launch *launch, struct words *words)
 {
