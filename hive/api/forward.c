@@ -14,6 +14,7 @@
 
 #include "api/answer.h"
 #include "api/node.h"
+#include "base/handle.h"
 #include "client/http_withdraw.h"
 #include "faults/faults.h"
 #include "hive/clock.h"
@@ -301,11 +302,6 @@ void forward_start(struct node *node)
     node->forwarder = forwarder;
 }
 
-static void free_forwarder(uv_handle_t *turn)
-{
-    free(turn->data);
-}
-
 void forward_stop(struct node *node)
 {
     if (!node->forwarder)
@@ -314,6 +310,6 @@ void forward_stop(struct node *node)
         STAILQ_REMOVE_HEAD(&node->forwarder->waiting, link);
         send_request(first);
     }
-    uv_close((uv_handle_t *)&node->forwarder->turn, free_forwarder);
+    uv_close((uv_handle_t *)&node->forwarder->turn, handle_free_owner);
     node->forwarder = NULL;
 }

@@ -8,6 +8,7 @@
 #include "api/routes.h"
 #include "api/usage.h"
 #include "base/drone_label.h"
+#include "base/handle.h"
 #include "base/json.h"
 #include "drone/drone.h"
 #include "faults/faults.h"
@@ -188,11 +189,6 @@ static bool append_drones(struct drones *drones)
     return true;
 }
 
-static void free_drones(uv_handle_t *next_turn)
-{
-    free(next_turn->data);
-}
-
 static void append_more_drones(uv_idle_t *next_turn);
 
 /* Its request was answered. The next one continues in the next turn. */
@@ -203,7 +199,7 @@ static void end_listing(struct drones *drones)
     node->listing_count--;
     if (!TAILQ_EMPTY(&node->listings))
         uv_idle_start(&TAILQ_FIRST(&node->listings)->next_turn, append_more_drones);
-    uv_close((uv_handle_t *)&drones->next_turn, free_drones);
+    uv_close((uv_handle_t *)&drones->next_turn, handle_free_owner);
 }
 
 static void append_more_drones(uv_idle_t *next_turn)

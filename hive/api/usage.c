@@ -2,6 +2,7 @@
 #include "api/usage.h"
 
 #include "base/cpu_time.h"
+#include "base/handle.h"
 #include "drone/drone.h"
 #include "hive/clock.h"
 #include "hive/memory.h"
@@ -50,15 +51,10 @@ void node_usage_start(struct node *node)
     measure(&usage->timer);
 }
 
-static void free_usage(uv_handle_t *timer)
-{
-    free(timer->data);
-}
-
 void node_usage_stop(struct node *node)
 {
     if (node->usage)
-        uv_close((uv_handle_t *)&node->usage->timer, free_usage);
+        uv_close((uv_handle_t *)&node->usage->timer, handle_free_owner);
     node->usage = NULL;
 }
 

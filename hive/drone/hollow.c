@@ -4,6 +4,7 @@
 #include <signal.h>
 #include <sys/queue.h>
 
+#include "base/handle.h"
 #include "drone/drivers.h"
 #include "hive/memory.h"
 
@@ -23,15 +24,10 @@ struct play {
     bool is_stopped;
 };
 
-static void free_play(uv_handle_t *timer)
-{
-    free(timer->data);
-}
-
 static void end(struct play *play)
 {
     LIST_REMOVE(play, link);
-    uv_close((uv_handle_t *)&play->timer, free_play);
+    uv_close((uv_handle_t *)&play->timer, handle_free_owner);
 }
 
 static void on_end(uv_timer_t *timer)

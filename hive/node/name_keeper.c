@@ -2,6 +2,7 @@
  * answers. */
 #include "node/name_keeper.h"
 
+#include "base/handle.h"
 #include "client/names.h"
 #include "hive/memory.h"
 #include "queen/queen.h"
@@ -42,13 +43,8 @@ struct name_keeper *name_keeper_start(uv_loop_t *loop, struct queen *queen)
     return keeper;
 }
 
-static void on_closed(uv_handle_t *timer)
-{
-    free(timer->data);
-}
-
 void name_keeper_stop(struct name_keeper *keeper)
 {
     if (keeper)
-        uv_close((uv_handle_t *)&keeper->timer, on_closed);
+        uv_close((uv_handle_t *)&keeper->timer, handle_free_owner);
 }

@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "hive/file.h"
 #include "hive/memory.h"
 
@@ -89,11 +90,6 @@ struct cached {
     bool is_kept;
 };
 
-static int compare_names(const void *a, const void *b)
-{
-    return strcmp(a, b);
-}
-
 static int compare_newest_first(const void *first, const void *second)
 {
     const struct cached *a = first, *b = second;
@@ -121,7 +117,7 @@ static struct cached *list_files(DIR *folder, size_t *count)
 
 static void keep(struct cached *files, size_t count, const char *name)
 {
-    struct cached *file = bsearch(name, files, count, sizeof *files, compare_names);
+    struct cached *file = bsearch(name, files, count, sizeof *files, array_compare_texts);
     if (file)
         file->is_kept = true;
 }
@@ -150,7 +146,7 @@ void cache_trim(const char *cache, const struct hive_strings *ids, uint64_t spar
     if (!folder)
         return;
     struct cached *files = list_files(folder, &count);
-    qsort(files, count, sizeof *files, compare_names);
+    qsort(files, count, sizeof *files, array_compare_texts);
     for (size_t i = 0; i < ids->count && is_certain; i++)
         is_certain = !hive_error_is_shortage(keep_project(cache, ids->items[i], files, count));
     qsort(files, count, sizeof *files, compare_newest_first);

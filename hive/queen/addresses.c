@@ -2,6 +2,7 @@
  * others, in case neither side has the address of the other. */
 #include "queen/addresses.h"
 
+#include "base/handle.h"
 #include "client/address_list.h"
 #include "faults/faults.h"
 #include "hive/clock.h"
@@ -136,11 +137,6 @@ struct addresses *addresses_start(struct queen *queen, const struct queen_config
     return addresses;
 }
 
-static void on_closed(uv_handle_t *timer)
-{
-    free(timer->data);
-}
-
 void addresses_stop(struct addresses *addresses)
 {
     if (!addresses)
@@ -148,5 +144,5 @@ void addresses_stop(struct addresses *addresses)
     uv_timer_stop(&addresses->timer);
     hive_http_client_destroy(addresses->client);
     hive_strings_finish(&addresses->given);
-    uv_close((uv_handle_t *)&addresses->timer, on_closed);
+    uv_close((uv_handle_t *)&addresses->timer, handle_free_owner);
 }

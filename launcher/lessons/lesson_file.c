@@ -10,6 +10,7 @@
 #include <strings.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "base/parse.h"
 #include "base/text.h"
 #include "hive/api.h"
@@ -421,11 +422,6 @@ int lesson_find(const char *name, char **path, struct hive_error *error)
     return result;
 }
 
-static int compare(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 static void add_names(const char *place, struct hive_strings *names)
 {
     DIR *list = opendir(place);
@@ -452,5 +448,5 @@ void lesson_names(struct hive_strings *names)
         free(found[i]);
     }
     if (names->count)
-        qsort(names->items, names->count, sizeof *names->items, compare);
+        qsort(names->items, names->count, sizeof *names->items, array_compare_text_pointers);
 }

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <math.h>
 
+#include "base/array.h"
 #include "base/encoding.h"
 #include "hive/encoding.h"
 #include "hive/limits.h"
@@ -103,11 +104,6 @@ int hive_json_check_values(const char *data, size_t bytes, int most, struct hive
                : hive_error_set(error, -EINVAL, "too many values: a request may have %d", most);
 }
 
-static int compare_names(const void *a, const void *b)
-{
-    return strcmp(*(const char *const *)a, *(const char *const *)b);
-}
-
 /* A name that an object in `json` has twice, or NULL. cJSON would use the first value, while most other
  * parsers use the last. The depth is limited by cJSON. */
 static const char *find_repeated_name(const cJSON *json)
@@ -118,7 +114,7 @@ static const char *find_repeated_name(const cJSON *json)
         size_t count = 0;
         for (const cJSON *field = json->child; field; field = field->next)
             names[count++] = field->string;
-        qsort(names, count, sizeof *names, compare_names);
+        qsort(names, count, sizeof *names, array_compare_text_pointers);
         for (size_t i = 1; i < count && !repeated; i++)
             repeated = strcmp(names[i - 1], names[i]) == 0 ? names[i] : NULL;
         free(names);

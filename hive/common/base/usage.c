@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "base/json.h"
 
 #define MOST_PERCENT 1e7
@@ -59,11 +60,6 @@ cJSON *hive_usage_json(const struct hive_usage *usage)
 
 _Static_assert(offsetof(struct hive_program_usage, id) == 0, "a program begins with its id");
 
-static int compare_ids(const void *a, const void *b)
-{
-    return strcmp(a, b);
-}
-
 static bool is_percent(double number)
 {
     return number >= 0 && number <= MOST_PERCENT;
@@ -79,7 +75,7 @@ bool hive_usage_read(const cJSON *object, struct hive_usage *usage)
     if (!is_valid)
         hive_usage_finish(usage);
     if (usage->program_count)
-        qsort(usage->programs, usage->program_count, sizeof *usage->programs, compare_ids);
+        qsort(usage->programs, usage->program_count, sizeof *usage->programs, array_compare_texts);
     return is_valid;
 }
 
@@ -98,7 +94,7 @@ const struct hive_program_usage *hive_usage_find(const struct hive_usage *usage,
 {
     if (!usage->program_count)
         return NULL;
-    return bsearch(id, usage->programs, usage->program_count, sizeof *usage->programs, compare_ids);
+    return bsearch(id, usage->programs, usage->program_count, sizeof *usage->programs, array_compare_texts);
 }
 
 static double to_tenths(double number)

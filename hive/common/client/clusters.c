@@ -6,17 +6,13 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "base/array.h"
 #include "hive/cluster_file.h"
 #include "hive/encoding.h"
 #include "hive/file.h"
 #include "hive/memory.h"
 
 #define NAMED_CLUSTERS 4 /* in one message */
-
-static int compare_names(const void *a, const void *b)
-{
-    return strcmp(*(char *const *)a, *(char *const *)b);
-}
 
 static void free_names(char **names, size_t count)
 {
@@ -57,7 +53,7 @@ int hive_cluster_file_names(char ***names, size_t *count, struct hive_error *err
     }
     closedir(directory);
     if (*count)
-        qsort(*names, *count, sizeof **names, compare_names);
+        qsort(*names, *count, sizeof **names, array_compare_text_pointers);
 
 out:
     free(state);

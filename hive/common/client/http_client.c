@@ -16,6 +16,7 @@
 #include <uv.h>
 
 #include "base/broken_pipe.h"
+#include "base/handle.h"
 #include "client/foreign_http.h"
 #include "client/http_withdraw.h"
 #include "client/names.h"
@@ -211,12 +212,6 @@ static void unlink_exchange(struct hive_http_client *client, struct exchange *ex
     exchange->held_bytes = 0;
 }
 
-/* `data` is the block that contains the handle. */
-static void free_handle(uv_handle_t *handle)
-{
-    free(handle->data);
-}
-
 void hive_http_client_destroy(struct hive_http_client *client)
 {
     struct exchange *exchange;
@@ -234,7 +229,7 @@ void hive_http_client_destroy(struct hive_http_client *client)
     curl_multi_cleanup(client->multi);
     free(client->waits);
     if (client->loop)
-        uv_close((uv_handle_t *)&client->timer, free_handle);
+        uv_close((uv_handle_t *)&client->timer, handle_free_owner);
     else
         free(client);
 }
@@ -1122,7 +1117,7 @@ static int watch_socket(CURL *easy, curl_socket_t socket, int what, void *contex
     (void)easy;
     if (what == CURL_POLL_REMOVE) {
         if (watch)
-            uv_close((uv_handle_t *)&watch->poll, free_handle);
+            uv_close((uv_handle_t *)&watch->poll, handle_free_owner);
         return 0;
     }
     if (!watch) {

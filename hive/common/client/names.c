@@ -8,6 +8,7 @@
 #include <signal.h>
 #include <sys/queue.h>
 
+#include "base/array.h"
 #include "hive/address.h"
 #include "hive/clock.h"
 #include "hive/memory.h"
@@ -39,14 +40,9 @@ static struct {
     int threads;
 } names = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
-static int compare(const void *a, const void *b)
-{
-    return strcmp(a, b);
-}
-
 static struct name *find(const char *address)
 {
-    struct name **found = tfind(address, &names.tree, compare);
+    struct name **found = tfind(address, &names.tree, array_compare_texts);
     return found ? *found : NULL;
 }
 
@@ -129,7 +125,7 @@ static void keep(const char *address, bool looks_up)
     if (!name) {
         name = hive_calloc(1, sizeof *name);
         snprintf(name->address, sizeof name->address, "%s", address);
-        if (!tsearch(name, &names.tree, compare))
+        if (!tsearch(name, &names.tree, array_compare_texts))
             abort(); /* out of memory */
         LIST_INSERT_HEAD(&names.all, name, link);
         request_lookup(name);
@@ -158,7 +154,7 @@ void names_expire(void)
         next = LIST_NEXT(name, link);
         if (name->state != IDLE || now_ms - name->kept_ms < UNUSED_MS)
             continue;
-        tdelete(name, &names.tree, compare);
+        tdelete(name, &names.tree, array_compare_texts);
         LIST_REMOVE(name, link);
         free(name);
     }
