@@ -19,26 +19,21 @@ struct listing {
     cJSON *ports; /* of the last service */
 };
 
-static cJSON *field(const cJSON *object, const char *name)
-{
-    return cJSON_GetObjectItemCaseSensitive(object, name);
-}
-
 static const char *text_of(const cJSON *object, const char *name)
 {
-    return cJSON_GetStringValue(field(object, name));
+    return cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(object, name));
 }
 
 /* Both return the member, which is added if it is missing. */
 static cJSON *object_in(cJSON *object, const char *name)
 {
-    cJSON *found = field(object, name);
+    cJSON *found = cJSON_GetObjectItemCaseSensitive(object, name);
     return found ? found : cJSON_AddObjectToObject(object, name);
 }
 
 static cJSON *array_in(cJSON *object, const char *name)
 {
-    cJSON *found = field(object, name);
+    cJSON *found = cJSON_GetObjectItemCaseSensitive(object, name);
     return found ? found : cJSON_AddArrayToObject(object, name);
 }
 
@@ -102,7 +97,7 @@ static bool add_service(const struct fsm_task *task, void *context)
     cJSON_AddNumberToObject(service, "running", healthy);
     cJSON_AddItemToObject(service, "publish", publish ? publish : cJSON_CreateObject());
     listing->ports = cJSON_AddObjectToObject(service, "endpoints");
-    cJSON_ArrayForEach(port, field(spec, "ports")) {
+    cJSON_ArrayForEach(port, cJSON_GetObjectItemCaseSensitive(spec, "ports")) {
         if (cJSON_IsString(port) && matches(listing->port, port->valuestring))
             array_in(listing->ports, port->valuestring);
     }
@@ -147,10 +142,11 @@ static void add_short_names(cJSON *document, const cJSON *services)
     cJSON *taken = cJSON_CreateObject();
     for (const cJSON *service = services->child; service; service = service->next) {
         const char *slash = strchr(text_of(service, "name"), '/');
-        if (!slash || field(taken, slash + 1))
+        if (!slash || cJSON_GetObjectItemCaseSensitive(taken, slash + 1))
             continue;
         cJSON_AddNullToObject(taken, slash + 1);
-        for (const cJSON *port = field(service, "endpoints")->child; port; port = port->next)
+        for (const cJSON *port = cJSON_GetObjectItemCaseSensitive(service, "endpoints")->child; port;
+             port = port->next)
             add_for_traefik(document, slash + 1, port);
     }
     cJSON_Delete(taken);
@@ -176,7 +172,8 @@ static void reply(struct hive_request *request, const struct queen_answer *answe
     fsm_task_each_unfinished(answer->fsm, add_service, &listing);
     if (convert) {
         for (const cJSON *service = listing.services->child; service; service = service->next)
-            for (const cJSON *port = field(service, "endpoints")->child; port; port = port->next)
+            for (const cJSON *port = cJSON_GetObjectItemCaseSensitive(service, "endpoints")->child; port;
+                 port = port->next)
                 convert(document, text_of(service, "name"), port);
         if (convert == add_for_traefik && !has_full_names)
             add_short_names(document, listing.services);

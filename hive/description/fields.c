@@ -22,7 +22,8 @@ const char *field_update_option(const struct field *field)
     return field->update_option ? field->update_option : field->option;
 }
 
-bool field_is_of_program(const struct field *field)
+/* True if it is a part of "exec" or "container". */
+static bool field_is_of_program(const struct field *field)
 {
     return !(field->traits & (FIELD_OF_REQUEST | FIELD_OF_CLIENT));
 }

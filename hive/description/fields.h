@@ -72,9 +72,6 @@ const struct field *field_find(const char *name);
 /* Its option in hive update; or NULL. */
 const char *field_update_option(const struct field *field);
 
-/* True if it is a part of "exec" or "container". */
-bool field_is_of_program(const struct field *field);
-
 /* How many fields with this trait the program has. A flag that is false does not count. */
 int fields_count(const cJSON *program, enum field_trait trait);
 

@@ -308,11 +308,6 @@ void fsm_lease_each_ended(const struct fsm *fsm, int64_t stamp_ms, uint64_t term
 
 /* ---- dumps ---- */
 
-static size_t count(const struct fsm *fsm)
-{
-    return fsm->leases->count;
-}
-
 static void dump_begin(struct fsm *fsm)
 {
     fsm->leases->dump_next = RB_MIN(id_tree, &fsm->leases->rows);
@@ -362,5 +357,5 @@ static uint64_t digest(const struct fsm *fsm, uint64_t hash, struct hive_buffer 
 }
 
 const struct fsm_table leases_table = {
-    "lease", count, dump_begin, dump_next, load, load_end, digest,
+    "lease", fsm_lease_count, dump_begin, dump_next, load, load_end, digest,
 };

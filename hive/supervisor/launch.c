@@ -114,7 +114,9 @@ static bool write_files(const struct launch *launch)
     return !errno;
 }
 
-enum start_step launch_become(const struct launch *launch, const int streams[3])
+/* In the new process. Returns only if the program cannot be run: which step has failed, with the reason in
+ * errno. Of its standard streams, -1 is an empty input, or errors that go to the output. */
+static enum start_step launch_become(const struct launch *launch, const int streams[3])
 {
     const struct exec_spec *spec = launch->spec;
     const cJSON *variable;

@@ -23,12 +23,9 @@ struct launch {
 /* What can fail before the program runs. */
 enum start_step { STEP_RUN, STEP_INTERPRETER, STEP_CWD, STEP_USER, STEP_DATA, STEP_FILES };
 
-/* In the new process. Returns only if the program cannot be run: which step has failed, with the reason in
- * errno. Of its standard streams, -1 is an empty input, or errors that go to the output. */
-enum start_step launch_become(const struct launch *launch, const int streams[3]);
-
-/* The same for another program beside the task's own, which may have changed its files: they stay as they
- * are. */
+/* Turns the new process into another program beside the task's own, whose files stay as they are. Returns the
+ * step that has failed, with the reason in errno. In `streams`, -1 is an empty input, or errors that go to
+ * the output. */
 enum start_step launch_become_guest(const struct launch *launch, char **argv, const int streams[3]);
 
 /* After STEP_INTERPRETER, in the same process: what is missing, to follow the text of the errno. */

@@ -47,7 +47,7 @@ int cell_runes(const struct cell *cell, wchar_t *runes)
     return count;
 }
 
-static void set(struct cells *cells, int column, int row, enum style style, wchar_t rune)
+void cells_draw(struct cells *cells, int column, int row, enum style style, wchar_t rune)
 {
     struct cell *cell = cells_at(cells, column, row);
     if (!cell)
@@ -165,15 +165,15 @@ int cells_put(struct cells *cells, int column, int row, int width, enum style st
         wchar_t accents[CELL_ACCENTS] = {0};
         struct cell *cell = cells_at(cells, column + used, row);
         pass_accents(&text, accents);
-        set(cells, column + used, row, style, rune);
+        cells_draw(cells, column + used, row, style, rune);
         if (cell)
             memcpy(cell->accents, accents, sizeof accents);
         if (rune_width == 2)
-            set(cells, column + used + 1, row, style, 0);
+            cells_draw(cells, column + used + 1, row, style, 0);
         used += rune_width;
     }
     if (total > width && used < width)
-        set(cells, column + used++, row, style, L'>');
+        cells_draw(cells, column + used++, row, style, L'>');
     return used;
 }
 
@@ -184,28 +184,24 @@ int cells_put_right(struct cells *cells, int column, int row, int width, enum st
     return indent + cells_put(cells, column + indent, row, width - indent, style, text);
 }
 
-void cells_draw(struct cells *cells, int column, int row, enum style style, wchar_t rune)
-{
-    set(cells, column, row, style, rune);
-}
-
 void cells_bar(struct cells *cells, int column, int row, int width, enum style style, double share)
 {
     int halves = share >= 1 ? 2 * width : share > 0 ? (int)(share * 2 * width) : 0;
     for (int i = 0; i < width; i++) {
         if (halves >= 2 * i + 2)
-            set(cells, column + i, row, style, cells->unicode ? UNICODE_FULL : L'#');
+            cells_draw(cells, column + i, row, style, cells->unicode ? UNICODE_FULL : L'#');
         else if (halves == 2 * i + 1 && cells->unicode)
-            set(cells, column + i, row, style, UNICODE_HALF);
+            cells_draw(cells, column + i, row, style, UNICODE_HALF);
         else
-            set(cells, column + i, row, STYLE_DIM, cells->unicode ? UNICODE_EMPTY : L'.');
+            cells_draw(cells, column + i, row, STYLE_DIM, cells->unicode ? UNICODE_EMPTY : L'.');
     }
 }
 
-void cells_rule(struct cells *cells, int column, int row, int width, enum style style)
+/* Draws a horizontal line. */
+static void cells_rule(struct cells *cells, int column, int row, int width, enum style style)
 {
     for (int i = 0; i < width; i++)
-        set(cells, column + i, row, style, cells->unicode ? UNICODE_RULE : L'-');
+        cells_draw(cells, column + i, row, style, cells->unicode ? UNICODE_RULE : L'-');
 }
 
 void cells_frame(struct cells *cells, struct area area, enum style style)
@@ -215,8 +211,8 @@ void cells_frame(struct cells *cells, struct area area, enum style style)
     cells_rule(cells, area.column + 1, area.row, area.columns - 2, style);
     cells_rule(cells, area.column + 1, bottom, area.columns - 2, style);
     for (int row = area.row; row <= bottom; row++) {
-        set(cells, area.column, row, style, runes[row == area.row ? 1 : row == bottom ? 3 : 0]);
-        set(cells, right, row, style, runes[row == area.row ? 2 : row == bottom ? 4 : 0]);
+        cells_draw(cells, area.column, row, style, runes[row == area.row ? 1 : row == bottom ? 3 : 0]);
+        cells_draw(cells, right, row, style, runes[row == area.row ? 2 : row == bottom ? 4 : 0]);
     }
 }
 

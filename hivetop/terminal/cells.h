@@ -97,9 +97,6 @@ void cells_draw(struct cells *cells, int column, int row, enum style style, wcha
 /* Draws a bar of `width` columns, full by this share (0 to 1). */
 void cells_bar(struct cells *cells, int column, int row, int width, enum style style, double share);
 
-/* Draws a horizontal line. */
-void cells_rule(struct cells *cells, int column, int row, int width, enum style style);
-
 /* Draws a line around the edge of a rectangle, inside it. */
 void cells_frame(struct cells *cells, struct area area, enum style style);
 

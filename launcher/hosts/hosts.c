@@ -169,8 +169,7 @@ struct hosts {
 static char *libraries_of(const char *program)
 {
     char *lib = hive_format("%.*s/../lib/hive", (int)(strrchr(program, '/') - program), program);
-    bool is_packed = file_exists_in(lib, "hive.program");
-    if (is_packed)
+    if (file_exists_in(lib, "hive.program"))
         return lib;
     free(lib);
     return NULL;

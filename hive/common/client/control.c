@@ -17,7 +17,7 @@
 
 /* ---- the requests ---- */
 
-const char *const link_kind_names[] = {
+static const char *const link_kind_names[] = {
     [LINK_CUT] = "cut", [LINK_DELAY] = "delay", [LINK_LOSE] = "lose", [LINK_LOSE + 1] = NULL};
 
 #define AT(member) HIVE_JSON_AT(struct control_request, member)

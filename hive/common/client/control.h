@@ -17,7 +17,6 @@
 #define LINK_DELAY_MAX_MS 60000
 
 enum link_kind { LINK_CUT, LINK_DELAY, LINK_LOSE };
-extern const char *const link_kind_names[]; /* "cut", "delay", "lose" */
 
 /* A change of a rule. A delay of 0 ms or a loss of 0 % removes that part of the rule. */
 struct link_change {
