@@ -87,8 +87,7 @@ unsigned actions_ask_about(const struct press *press, const struct node *node, e
 
 unsigned actions_ask(const struct press *press)
 {
-    return actions_ask_about(press, ui_selected(press->ui, press->model, NULL),
-                             (enum action_kind)press->argument);
+    return actions_ask_about(press, ui_selected(press->ui, press->model), (enum action_kind)press->argument);
 }
 
 unsigned actions_ask_pause(const struct press *press)
@@ -104,7 +103,7 @@ unsigned actions_ask_pause(const struct press *press)
 /* It ignores the marks. */
 unsigned actions_ask_transfer(const struct press *press)
 {
-    const struct node *node = ui_selected(press->ui, press->model, NULL);
+    const struct node *node = ui_selected(press->ui, press->model);
     const char *member = model_system(press->model)->member;
     struct action *action = &press->ui->request.action;
     struct summary summary;
@@ -215,7 +214,7 @@ static unsigned act_at_once(const struct press *press, enum action_kind kind)
 
 unsigned actions_write(const struct press *press)
 {
-    const struct node *node = ui_selected(press->ui, press->model, NULL);
+    const struct node *node = ui_selected(press->ui, press->model);
     if (!node || node->role != HIVE_ROLE_QUEEN)
         return press_reply(press, EVENT_WARNING, "only a queen takes a write; select one");
     unsigned reactions = act_at_once(press, ACTION_WRITE);

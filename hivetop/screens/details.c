@@ -67,7 +67,7 @@ static void append_details(struct hive_buffer *text, const struct node *node)
 
 static unsigned copy(const struct press *press)
 {
-    const struct node *node = ui_selected(press->ui, press->model, NULL);
+    const struct node *node = ui_selected(press->ui, press->model);
     struct hive_buffer text = {0};
     if (!node)
         return REACTION_NONE;

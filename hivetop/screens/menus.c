@@ -141,7 +141,7 @@ unsigned menu_signals(const struct press *press)
         {"SIGSTOP", "pause", choose_signal, .value = ACTION_PAUSE},
         {"SIGCONT", "resume", choose_signal, .value = ACTION_RESUME},
     };
-    const struct node *node = ui_selected(press->ui, press->model, NULL);
+    const struct node *node = ui_selected(press->ui, press->model);
     bool has_marks = press->ui->selection.marked[0][0];
     if (!has_marks && !actions_is_possible(press, node, ACTION_KILL))
         return REACTION_NONE;

@@ -43,7 +43,7 @@ static unsigned next_panel(const struct press *press)
 
 static unsigned mark(const struct press *press)
 {
-    const struct node *node = ui_selected(press->ui, press->model, NULL);
+    const struct node *node = ui_selected(press->ui, press->model);
     if (node)
         ui_mark(press->ui, node);
     if (press->ui->selection.panel != UI_PANEL_EVENTS)
@@ -69,7 +69,7 @@ static unsigned go_to_problem(const struct press *press)
 
 static unsigned copy(const struct press *press)
 {
-    const struct node *node = ui_selected(press->ui, press->model, NULL);
+    const struct node *node = ui_selected(press->ui, press->model);
     if (!node)
         return REACTION_NONE;
     snprintf(press->ui->request.text, UI_INPUT_BYTES, "%s", node->address);

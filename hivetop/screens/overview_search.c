@@ -24,7 +24,7 @@ static void list_searched(const struct ui *ui, const struct model *model, struct
     searched->count = ui_all_rows(ui, model, &searched->rows);
     if (ui_is_picture(ui))
         searched->count = model->queen_count;
-    const struct node *selected = ui_selected(ui, model, NULL);
+    const struct node *selected = ui_selected(ui, model);
     while (searched->at < searched->count && searched->rows[searched->at] != selected)
         searched->at++;
 }

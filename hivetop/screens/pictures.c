@@ -14,7 +14,7 @@ unsigned picture_toggle(const struct press *press, const struct screen *picture)
     ui_close_showing(ui, SHOWS_RING | SHOWS_RAFT_LOG | SHOWS_ALL_EVENTS);
     ui_open(ui, picture);
     ui->selection.panel = UI_PANEL_QUEENS;
-    const struct node *selected = ui_selected(ui, model, NULL),
+    const struct node *selected = ui_selected(ui, model),
                       *queen = model_node(model, ui->selection.left[UI_PANEL_QUEENS]);
     if (!selected || selected->role == HIVE_ROLE_QUEEN)
         return REACTION_NONE;

@@ -62,7 +62,7 @@ void messages_refilter(struct messages *messages)
 /* Starts with the marked nodes or, without marks, with the selected one. */
 static void open_logs(struct messages *messages, const struct ui *ui, const struct model *model)
 {
-    const struct node *selected = ui_selected(ui, model, NULL);
+    const struct node *selected = ui_selected(ui, model);
     messages->is_open = true;
     messages->is_chosen = false;
     snprintf(messages->selected, sizeof messages->selected, "%s", ui->selection.node);

@@ -11,7 +11,7 @@ static size_t place_of(const struct model *model, const char *address)
     return at;
 }
 
-const struct node *ui_selected(const struct ui *ui, const struct model *model, size_t *at)
+const struct node *ui_selected(const struct ui *ui, const struct model *model)
 {
     if (model->node_count == 0)
         return NULL;
@@ -22,8 +22,6 @@ const struct node *ui_selected(const struct ui *ui, const struct model *model, s
         i = count ? place_of(model, rows[0]->address) : 0;
         free(rows);
     }
-    if (at)
-        *at = i;
     return model->nodes[i];
 }
 
@@ -58,7 +56,7 @@ void ui_focus_nodes(struct ui *ui)
 
 static void move_selection(struct ui *ui, const struct model *model, int distance)
 {
-    const struct node *selected = ui_selected(ui, model, NULL), **rows;
+    const struct node *selected = ui_selected(ui, model), **rows;
     if (!selected)
         return;
     ui_select(ui, selected); /* a filter leaves it in the rows */
@@ -97,7 +95,7 @@ size_t ui_targets(const struct ui *ui, const struct model *model, const struct n
     size_t count = ui_marked(ui, model, nodes);
     if (count > 0)
         return count;
-    nodes[0] = ui_selected(ui, model, NULL);
+    nodes[0] = ui_selected(ui, model);
     return nodes[0] != NULL;
 }
 
@@ -128,7 +126,7 @@ void ui_settle_selection(struct ui *ui, const struct model *model, const struct 
 {
     if (ui->selection.awaits_leader && summary->leader && ui_shows(ui, SHOWS_QUEENS))
         ui_select(ui, summary->leader);
-    const struct node *selected = ui_selected(ui, model, NULL);
+    const struct node *selected = ui_selected(ui, model);
     if (selected)
         memcpy(ui->selection.node, selected->address, sizeof ui->selection.node);
     ui->selection.was_leader |= selected && selected == summary->leader && ui_is_now(ui);
@@ -160,7 +158,7 @@ static bool is_problem(const struct model *model, const struct summary *summary,
 const struct node *ui_problem_ahead(const struct ui *ui, const struct model *model,
                                     const struct summary *summary, const struct diagnosis *diagnosis)
 {
-    const struct node **rows, *selected = ui_selected(ui, model, NULL), *found = NULL;
+    const struct node **rows, *selected = ui_selected(ui, model), *found = NULL;
     const struct node *cause = model_node(model, diagnosis->node);
     if (!selected)
         return NULL;

@@ -33,8 +33,8 @@ struct selection {
     bool had_event_cursor;
 };
 
-/* The selected node, or NULL if there are no nodes; `*at` (or NULL) is its index in the model. */
-const struct node *ui_selected(const struct ui *ui, const struct model *model, size_t *at);
+/* The selected node, or NULL if there are no nodes. */
+const struct node *ui_selected(const struct ui *ui, const struct model *model);
 /* Closes the screens without that node, so that no key changes a node that is not on the screen. */
 void ui_select(struct ui *ui, const struct node *node);
 

@@ -103,7 +103,7 @@ static void place_panels(const struct view *view, struct ui *ui, int columns, in
                          struct panels *panels)
 {
     const struct model *model = view->model;
-    const struct node *selected = ui_selected(ui, model, NULL);
+    const struct node *selected = ui_selected(ui, model);
     const struct hive_system *sys = model_system(model);
     struct panels_content content = {
         .queens = (int)model->queen_count,
@@ -142,7 +142,7 @@ void view_layout_panels(struct ui *ui, void *state, struct view *view)
 {
     (void)state;
     place_panels(view, ui, view->all.columns, view->all.rows, view->panels.notice.rows, &view->panels);
-    view->selected = ui_selected(ui, view->model, NULL); /* a move to the end depends on the panels */
+    view->selected = ui_selected(ui, view->model); /* a move to the end depends on the panels */
     make_rows(view);
     if (view->panels.has_drones_in_line)
         drop_idle_drones(view);

@@ -53,7 +53,7 @@ bool render(const struct model *model, struct ui *ui, int columns, int rows, boo
     summary_of(model, &view.summary);
     diagnosis_make(model, &view.summary, &view.diagnosis);
     ui_settle_selection(ui, model, &view.summary);
-    view.selected = ui_selected(ui, model, NULL);
+    view.selected = ui_selected(ui, model);
     view.is_broken = checks_is_broken(&model->checks);
     view.is_past = ui_is_past(ui);
     if (ui_shows(ui, SHOWS_OVERVIEW) && (!ui->is_print_out || ui->is_export))

@@ -122,7 +122,7 @@ static void check_screen(int key, int queen)
     for (int presses = 0; presses <= 2 * truth.queen_count; presses++) {
         render(&model, &ui, 160, 45, false, &cells);
         cells_finish(&cells);
-        const struct node *selected = ui_selected(&ui, &model, NULL);
+        const struct node *selected = ui_selected(&ui, &model);
         if (!key || selected == model.nodes[queen - 1])
             break;
         input_key(&ui, &model,

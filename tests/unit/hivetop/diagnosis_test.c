@@ -507,7 +507,7 @@ TEST(p_leaves_the_events_to_show_the_node_that_it_selects)
     press(scene, "e");
     assert_true(ui_shows(&scene->ui, SHOWS_ALL_EVENTS));
     press(scene, "p");
-    assert_string_equal(ui_selected(&scene->ui, &scene->model, NULL)->name, "q2");
+    assert_string_equal(ui_selected(&scene->ui, &scene->model)->name, "q2");
     assert_false(ui_shows(&scene->ui, SHOWS_ALL_EVENTS));
 }
 

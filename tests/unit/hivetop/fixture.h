@@ -404,7 +404,7 @@ static inline bool needs_name(const struct scene *scene)
 static inline void expect_selected(struct scene *scene, const char *keys, const char *name)
 {
     press(scene, keys);
-    assert_string_equal(ui_selected(&scene->ui, &scene->model, NULL)->name, name);
+    assert_string_equal(ui_selected(&scene->ui, &scene->model)->name, name);
 }
 
 static inline void expect_mode(struct scene *scene, const char *keys, enum mode mode)

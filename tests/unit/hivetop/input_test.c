@@ -416,7 +416,7 @@ TEST(the_selection_stays_on_its_node)
     expect_selected(scene, "", "q4");
     file.node_count = 0;
     model_take_cluster_file(&scene->model, &file);
-    assert_null(ui_selected(&scene->ui, &scene->model, NULL));
+    assert_null(ui_selected(&scene->ui, &scene->model));
     assert_int_equal(press(scene, "jkGgKPRK"), REACTION_NONE);
 }
 
