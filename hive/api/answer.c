@@ -325,6 +325,16 @@ void answer_full(struct hive_request *request, int cap, const char *what)
     hive_buffer_finish(&detail);
 }
 
+void answer_json(struct hive_request *request, unsigned status, const char *format, ...)
+{
+    struct hive_buffer json = {0};
+    va_list arguments;
+    va_start(arguments, format);
+    hive_buffer_vformat(&json, format, arguments);
+    va_end(arguments);
+    hive_request_reply_json(request, status, &json);
+}
+
 cJSON *answer_parse_body(const struct hive_request *request, struct hive_error *error)
 {
     size_t bytes;

@@ -52,6 +52,10 @@ bool answer_if_crowded(struct hive_request *request, enum fsm_command_type type,
  * the limit of keys may be the cause, so the answer mentions it, too. */
 void answer_full(struct hive_request *request, int cap, const char *what);
 
+/* Answers with a JSON document that is formatted as by printf. The arguments are not escaped. */
+void answer_json(struct hive_request *request, unsigned status, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
 /* Parses the body of a request as a JSON object, which the caller owns. Returns NULL with a message if the
  * body is invalid. */
 cJSON *answer_parse_body(const struct hive_request *request, struct hive_error *error);

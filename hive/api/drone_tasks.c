@@ -255,9 +255,7 @@ void drone_tasks_stop(struct hive_request *request, struct node *node)
 
 static void reply_published(const char *draining, void *request)
 {
-    struct hive_buffer json = {0};
-    hive_buffer_format(&json, "{\"result\":\"OK\",\"targets\":%s}", draining);
-    hive_request_reply_json(request, 200, &json);
+    answer_json(request, 200, "{\"result\":\"OK\",\"targets\":%s}", draining);
 }
 
 void handle_publish(struct hive_request *request, void *context)
@@ -302,9 +300,7 @@ void drone_tasks_delete_data(struct hive_request *request, struct node *node)
         reply_refusal(request, code, error.message);
         return;
     }
-    struct hive_buffer json = {0};
-    hive_buffer_append_text(&json, "{\"result\":\"OK\"}");
-    hive_request_reply_json(request, 200, &json);
+    answer_json(request, 200, "{\"result\":\"OK\"}");
 }
 
 static bool answer_unless_keeper(struct hive_request *request, const struct node *node)

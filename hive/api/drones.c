@@ -237,11 +237,9 @@ static struct fsm_bytes bytes_of(const char *text)
 static void on_dismissed(const struct queen_answer *answer, void *context)
 {
     struct hive_request *request = context;
-    struct hive_buffer json = {0};
     if (answer_unless_applied(request, answer))
         return;
-    hive_buffer_append_text(&json, "{\"result\":\"OK\"}");
-    hive_request_reply_json(request, 200, &json);
+    answer_json(request, 200, "{\"result\":\"OK\"}");
 }
 
 /* Removes a drone without reporting it any more. The commands are applied in order, so one answer does. */
@@ -476,7 +474,6 @@ void handle_list_drones(struct hive_request *request, void *context)
 static void on_drained(const struct queen_answer *answer, void *context)
 {
     struct hive_request *request = context;
-    struct hive_buffer json = {0};
     if (answer_unless_applied(request, answer))
         return;
     if (answer->result->status != FSM_OK) {
@@ -485,8 +482,7 @@ static void on_drained(const struct queen_answer *answer, void *context)
             "no such drone: GET /drones has their addresses, and GET /healthz the lost ones");
         return;
     }
-    hive_buffer_append_text(&json, "{\"result\":\"OK\"}");
-    hive_request_reply_json(request, 200, &json);
+    answer_json(request, 200, "{\"result\":\"OK\"}");
 }
 
 static void drain(struct hive_request *request, const struct node *node, enum fsm_drain how)

@@ -25,10 +25,8 @@ struct append {
 /* `result` has the field "result" or "error". */
 static void reply_result(const struct append *append, const char *result)
 {
-    struct hive_buffer json = {0};
-    hive_buffer_format(&json, "{\"index\":%" PRIu64 ",\"term\":%" PRIu64 ",%s}", append->index, append->term,
-                       result);
-    hive_request_reply_json(append->request, 200, &json);
+    answer_json(append->request, 200, "{\"index\":%" PRIu64 ",\"term\":%" PRIu64 ",%s}", append->index,
+                append->term, result);
 }
 
 static void on_program_answer(const char *answer, bool is_late, void *context)

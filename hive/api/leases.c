@@ -81,9 +81,7 @@ void answer_no_lease(struct hive_request *request)
 
 static void answer_changed(struct hive_request *request, int status, uint64_t id)
 {
-    struct hive_buffer json = {0};
-    hive_buffer_format(&json, "{\"lease\":%" PRIu64 "}", id);
-    hive_request_reply_json(request, status, &json);
+    answer_json(request, status, "{\"lease\":%" PRIu64 "}", id);
 }
 
 static void on_changed(const struct queen_answer *answer, void *context)

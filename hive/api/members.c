@@ -40,10 +40,8 @@ static void on_changed(const struct queen_answer *answer, void *context)
 {
     struct change *change = context;
     if (!answer_unless_changed(change->request, answer)) {
-        struct hive_buffer json = {0};
-        hive_buffer_format(&json, "{\"result\":\"OK\",\"id\":\"%" PRIu64 "\",\"index\":%" PRIu64 "}",
-                           change->change.member.id, answer->index);
-        hive_request_reply_json(change->request, 200, &json);
+        answer_json(change->request, 200, "{\"result\":\"OK\",\"id\":\"%" PRIu64 "\",\"index\":%" PRIu64 "}",
+                    change->change.member.id, answer->index);
     }
     free(change);
 }

@@ -5,6 +5,7 @@
 #include <ctype.h>
 #include <pthread.h>
 
+#include "api/answer.h"
 #include "api/routes.h"
 #include "hive/encoding.h"
 #include "hive/memory.h"
@@ -471,7 +472,5 @@ const char *openapi_document(void)
 void handle_get_openapi(struct hive_request *request, void *context)
 {
     (void)context;
-    struct hive_buffer json = {0};
-    hive_buffer_append_text(&json, openapi_document());
-    hive_request_reply_json(request, 200, &json);
+    answer_json(request, 200, "%s", openapi_document());
 }

@@ -157,15 +157,13 @@ void handle_put_project(struct hive_request *request, void *context)
 static void on_stored(const struct queen_answer *answer, void *context)
 {
     struct hive_request *request = context;
-    struct hive_buffer json = {0};
     if (answer_unless_stored(request, answer))
         return;
     if (answer->result->status != FSM_OK) {
         answer_unknown(request);
         return;
     }
-    hive_buffer_append_text(&json, "{\"result\":\"OK\"}");
-    hive_request_reply_json(request, 200, &json);
+    answer_json(request, 200, "{\"result\":\"OK\"}");
 }
 
 /* A wrong piece would spoil every later project that has its hash. */
@@ -326,9 +324,7 @@ void handle_get_piece(struct hive_request *request, void *context)
 /* Answers the request of the leader once the fetch has ended. */
 static void on_prefetched(void *request)
 {
-    struct hive_buffer json = {0};
-    hive_buffer_append_text(&json, "{\"fetching\":false}");
-    hive_request_reply_json(request, 200, &json);
+    answer_json(request, 200, "{\"fetching\":false}");
 }
 
 void handle_prefetch_project(struct hive_request *request, void *context)

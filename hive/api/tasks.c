@@ -48,9 +48,7 @@ static void on_submitted(const struct queen_answer *answer, void *context)
     }
     char id[HIVE_ID_BYTES];
     fsm_task_id(answer->result->task, id);
-    struct hive_buffer json = {0};
-    hive_buffer_format(&json, "{\"result\":\"OK\",\"id\":\"%s\",\"state\":\"pending\"}", id);
-    hive_request_reply_json(request, 200, &json);
+    answer_json(request, 200, "{\"result\":\"OK\",\"id\":\"%s\",\"state\":\"pending\"}", id);
 }
 
 static int parse_restart(const cJSON *json, enum fsm_restart *restart, struct hive_error *error)
