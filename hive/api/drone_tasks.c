@@ -7,6 +7,7 @@
 #include "api/answer.h"
 #include "api/routes.h"
 #include "api/task_fields.h"
+#include "base/json.h"
 #include "drone/copies.h"
 #include "drone/drone.h"
 #include "hive/address.h"
@@ -69,10 +70,8 @@ static void reply_outcome(const struct task_answer *answer, void *context)
         hive_buffer_append_text(&json, "{\"result\":\"OK\",\"id\":");
         hive_json_append_string(&json, pending->id, strlen(pending->id));
         hive_buffer_format(&json, ",\"state\":\"%s\"", fsm_task_state_name(answer->state));
-        if (answer->detail[0]) {
-            hive_buffer_append_text(&json, ",\"detail\":");
-            hive_json_append_string(&json, answer->detail, strlen(answer->detail));
-        }
+        if (answer->detail[0])
+            json_append_text(&json, "detail", answer->detail);
         if (answer->exit_code != FSM_NO_EXIT_CODE || answer->signal)
             task_fields_append_exit(&json, answer->exit_code, answer->signal);
         if (answer->ports[0])

@@ -4,6 +4,7 @@
 
 #include "api/answer.h"
 #include "api/routes.h"
+#include "base/json.h"
 #include "hive/address.h"
 #include "hive/clock.h"
 #include "hive/encoding.h"
@@ -417,12 +418,9 @@ static bool add_drone(const struct fsm_drone *drone, void *context)
         hive_buffer_append_text(json, ",");
     hive_buffer_append_text(json, "{\"address\":");
     hive_json_append_string(json, drone->address, strlen(drone->address));
-    hive_buffer_append_text(json, ",\"name\":");
-    hive_json_append_string(json, drone->name, strlen(drone->name));
-    hive_buffer_append_text(json, ",\"hostname\":");
-    hive_json_append_string(json, drone->hostname, strlen(drone->hostname));
-    hive_buffer_append_text(json, ",\"version\":");
-    hive_json_append_string(json, drone->version, strlen(drone->version));
+    json_append_text(json, "name", drone->name);
+    json_append_text(json, "hostname", drone->hostname);
+    json_append_text(json, "version", drone->version);
     hive_buffer_format(
         json,
         ",\"state\":\"%s\",\"last_seen_ms\":%" PRId64 ",\"running\":%d,\"assigned\":%" PRIu32

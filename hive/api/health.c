@@ -107,8 +107,8 @@ static void append_transitions(struct hive_buffer *json, const struct queen_stat
         hive_buffer_format(json, "%s{\"time_ms\":%" PRId64 ",\"term\":%" PRIu64 ",\"state\":\"%s\"",
                            i > 0 ? "," : "", transition->time_ms, transition->transition.term,
                            role_name(transition->transition.role));
-        json_append_text_field(json, "reason", transition->transition.reason);
-        json_append_text_field(json, "reason_code", hive_reason_names[transition->transition.reason_code]);
+        json_append_text_or_null(json, "reason", transition->transition.reason);
+        json_append_text_or_null(json, "reason_code", hive_reason_names[transition->transition.reason_code]);
         hive_buffer_append_text(json, "}");
     }
     hive_buffer_append_text(json, "]");
@@ -147,7 +147,7 @@ static bool append_drone(const struct drone_status *drone, void *context)
     hive_json_append_string(json, drone->name, strlen(drone->name));
     const char *hostname = fsm_drone_hostname(queen_state(drones->node->queen), drone->address);
     if (*hostname)
-        json_append_text_field(json, "hostname", hostname);
+        json_append_text_or_null(json, "hostname", hostname);
     hive_buffer_format(json, ",\"state\":\"%s\",\"last_seen_ms\":%" PRId64 ",\"running\":%d%s",
                        hive_drone_state_names[drone->is_suspect ? HIVE_DRONE_SUSPECT : HIVE_DRONE_HEALTHY],
                        drone->silent_ms < 0 ? 0 : drones->now_ms - drone->silent_ms, drone->running,
@@ -261,10 +261,10 @@ static void append_lost_drone(const struct fsm_drone *drone, void *context)
         return;
     lost->last_label = drone_label(drone->name, drone->hostname, drone->address);
     hive_buffer_format(lost->json, "%s{\"lost_at_ms\":%" PRId64, lost->count++ ? "," : "", lost_at_ms);
-    json_append_text_field(lost->json, "address", drone->address);
-    json_append_text_field(lost->json, "name", drone->name);
+    json_append_text_or_null(lost->json, "address", drone->address);
+    json_append_text_or_null(lost->json, "name", drone->name);
     if (*drone->hostname)
-        json_append_text_field(lost->json, "hostname", drone->hostname);
+        json_append_text_or_null(lost->json, "hostname", drone->hostname);
     hive_buffer_append_text(lost->json, "}");
 }
 
@@ -277,7 +277,7 @@ static void append_lost_drones(struct hive_buffer *json, const struct node *node
     struct lost_drones stopped = {.json = json, .clock = lost.clock, .are_stopped = true, .last_label = ""};
     fsm_drone_each_lost(queen_state(node->queen), append_lost_drone, &stopped);
     hive_buffer_format(json, "],\"stopped_drone_count\":%d", stopped.count);
-    json_append_text_field(json, "last_stopped_drone", stopped.last_label);
+    json_append_text_or_null(json, "last_stopped_drone", stopped.last_label);
 }
 
 /* Returns the time in the answer. */
@@ -290,10 +290,10 @@ static int64_t append_queen(struct hive_buffer *json, const struct node *node, b
     append_common(json, node, node_queen_is_ready(&status), id, status.now_ms);
     hive_buffer_format(json, ",\"raft_state\":\"%s\",\"term\":%" PRIu64 ",\"standing\":\"%s\"",
                        state_name(&status), status.term, membership_status_names[status.standing]);
-    json_append_text_field(json, "reason", status.reason);
-    json_append_text_field(json, "reason_code", hive_reason_names[status.reason_code]);
-    json_append_text_field(json, "leader", status.leader);
-    json_append_text_field(json, "voted_for", status.voted_for);
+    json_append_text_or_null(json, "reason", status.reason);
+    json_append_text_or_null(json, "reason_code", hive_reason_names[status.reason_code]);
+    json_append_text_or_null(json, "leader", status.leader);
+    json_append_text_or_null(json, "voted_for", status.voted_for);
     hive_buffer_format(json, ",\"durable_term\":%" PRIu64 ",\"last_heartbeat\":%" PRId64, status.durable_term,
                        status.last_heartbeat_ms);
     append_log(json, node->queen, &status, has_token);
@@ -304,8 +304,8 @@ static int64_t append_queen(struct hive_buffer *json, const struct node *node, b
     char detail[HIVE_REASON_BYTES];
     shortfall_describe(node->controller, all, worst, detail, sizeof detail);
     append_tasks(json, &tasks, all->waiting_ms);
-    json_append_text_field(json, "shortfall", shortfall_terms[worst].name);
-    json_append_text_field(json, "shortfall_detail", detail);
+    json_append_text_or_null(json, "shortfall", shortfall_terms[worst].name);
+    json_append_text_or_null(json, "shortfall_detail", detail);
     append_warnings(json, &status);
     append_transitions(json, &status);
     hive_buffer_format(json, ",\"last_event\":%" PRIu64, queen_trace(node->queen)->event_count);
@@ -348,8 +348,8 @@ static void reply_state(struct hive_request *request, bool is_good, const char *
 {
     struct hive_buffer json = {0};
     hive_buffer_format(&json, "{\"status\":\"%s\"", is_good ? "READY" : "NOT_READY");
-    json_append_text_field(&json, "leader", leader);
-    json_append_text_field(&json, "reason", is_good ? "" : reason);
+    json_append_text_or_null(&json, "leader", leader);
+    json_append_text_or_null(&json, "reason", is_good ? "" : reason);
     hive_buffer_append_text(&json, "}");
     hive_request_reply_json(request, is_good ? 200 : 503, &json);
 }

@@ -386,7 +386,7 @@ static void list_tasks(struct hive_request *request, const struct node *node, co
     char next[HIVE_ID_BYTES];
     fsm_task_id(page.last, next);
     hive_buffer_append_text(&page.json, "]");
-    json_append_text_field(&page.json, "next", page.has_more ? next : NULL);
+    json_append_text_or_null(&page.json, "next", page.has_more ? next : NULL);
     hive_buffer_append_text(&page.json, "}");
     hive_request_reply_json(request, 200, &page.json);
 }

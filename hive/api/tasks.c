@@ -11,6 +11,7 @@
 #include "api/routes.h"
 #include "api/task_fields.h"
 #include "base/cron.h"
+#include "base/json.h"
 #include "client/task.h"
 #include "drone/drone.h"
 #include "hive/encoding.h"
@@ -446,8 +447,7 @@ static void on_released(const struct queen_answer *answer, void *context)
     const char *address, *drone = fsm_data_awaited_drone(queen_state(node->queen), &address);
     if (drone) {
         drone = hive_drone_label(drone, address);
-        hive_buffer_append_text(&json, ",\"awaited_drone\":");
-        hive_json_append_string(&json, drone, strlen(drone));
+        json_append_text(&json, "awaited_drone", drone);
     }
     hive_buffer_append_text(&json, "}");
     hive_request_reply_json(request, 200, &json);

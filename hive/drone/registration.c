@@ -14,6 +14,7 @@
 #include <stdatomic.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "client/address_list.h"
 #include "drone/record.h"
 #include "faults/faults.h"
@@ -262,10 +263,8 @@ static void set_leadership(struct registration *registration, const struct regis
 
 static void append_if_known(struct hive_buffer *json, const char *name, const char *text)
 {
-    if (!*text)
-        return;
-    hive_buffer_format(json, ",\"%s\":", name);
-    hive_json_append_string(json, text, strlen(text));
+    if (*text)
+        json_append_text(json, name, text);
 }
 
 void registration_append(struct registration *registration, struct hive_buffer *json)

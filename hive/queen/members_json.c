@@ -34,7 +34,7 @@ static void append_member(struct hive_buffer *json, const struct raft_member *me
     if (json->data[json->size - 1] == '}')
         hive_buffer_append_text(json, ",");
     hive_buffer_format(json, "{\"id\":\"%" PRIu64 "\"", member->id);
-    json_append_text_field(json, "address", member->address);
+    json_append_text_or_null(json, "address", member->address);
     hive_buffer_format(json, ",\"kind\":\"%s\"", raft_member_kind_names[member->kind]);
 }
 
@@ -71,9 +71,9 @@ void members_append_json(struct hive_buffer *json, const char *address, const st
                          const struct raft_configuration *members, const struct raft_configuration *bootstrap)
 {
     hive_buffer_format(json, "{\"id\":\"%" PRIu64 "\"", status->id);
-    json_append_text_field(json, "address", address);
+    json_append_text_or_null(json, "address", address);
     hive_buffer_format(json, ",\"standing\":\"%s\"", membership_status_names[status->standing]);
-    json_append_text_field(json, "leader", status->leader);
+    json_append_text_or_null(json, "leader", status->leader);
     hive_buffer_format(json,
                        ",\"now_ms\":%" PRId64 ",\"last_index\":%" PRIu64 ",\"commit_index\":%" PRIu64
                        ",\"configuration\":{\"index\":%" PRIu64 ",",

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "control/targets.h"
 #include "hive/buffer.h"
 #include "hive/clock.h"
@@ -79,20 +80,14 @@ bool find_name(struct operation *operation, const char *name, size_t *i)
     return false;
 }
 
-static void append_string(struct hive_buffer *json, const char *name, const char *value)
-{
-    hive_buffer_format(json, ",\"%s\":", name);
-    hive_json_append_string(json, value, strlen(value));
-}
-
 void answer_node(struct operation *operation, const char *node_json)
 {
     struct hive_buffer json = {0};
     hive_buffer_append_text(&json, "{\"result\":\"OK\"");
     if (target_is_word(operation->request->node))
-        append_string(&json, "target", operation->request->node);
+        json_append_text(&json, "target", operation->request->node);
     if (operation->note)
-        append_string(&json, "note", operation->note);
+        json_append_text(&json, "note", operation->note);
     hive_buffer_format(&json, ",\"node\":%s}", node_json);
     answer_json(operation, &json);
 }

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "base/parse.h"
 #include "base/user_locale.h"
 #include "control/cluster_status.h"
@@ -129,8 +130,7 @@ static void print_json(const struct why *why, const struct hive_event *const *ch
         hive_story_describe(&why->story, chain[i], text, sizeof text);
         hive_buffer_append_text(&json, i ? ",{" : "{");
         hive_json_append_fields(&json, hive_event_fields, &empty, chain[i]);
-        hive_buffer_append_text(&json, ",\"text\":");
-        hive_json_append_string(&json, text, strlen(text));
+        json_append_text(&json, "text", text);
         hive_buffer_append_text(&json, "}");
     }
     printf("{\"events\":[%s]}\n", json.size ? json.data : "");

@@ -1,6 +1,7 @@
 /* hive submit: a text for a drone to print. */
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cli/tasks/task.h"
 #include "hive/clock.h"
 #include "hive/encoding.h"
@@ -37,10 +38,8 @@ static bool build_body(const struct submit *submit, struct hive_buffer *body)
                    (!submit->name || hive_is_utf8(submit->name, strlen(submit->name)));
     hive_buffer_append_text(body, "{\"text\":");
     hive_json_append_string(body, text.data, text.size);
-    if (submit->name) {
-        hive_buffer_append_text(body, ",\"name\":");
-        hive_json_append_string(body, submit->name, strlen(submit->name));
-    }
+    if (submit->name)
+        json_append_text(body, "name", submit->name);
     hive_buffer_append_text(body, "}");
     hive_buffer_finish(&text);
     if (!is_text)

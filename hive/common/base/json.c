@@ -372,11 +372,16 @@ char *hive_json_print_and_delete(cJSON *json)
     return text;
 }
 
-void json_append_text_field(struct hive_buffer *json, const char *name, const char *text)
+void json_append_text(struct hive_buffer *json, const char *name, const char *text)
 {
     hive_buffer_format(json, ",\"%s\":", name);
+    hive_json_append_string(json, text, strlen(text));
+}
+
+void json_append_text_or_null(struct hive_buffer *json, const char *name, const char *text)
+{
     if (text && *text)
-        hive_json_append_string(json, text, strlen(text));
+        json_append_text(json, name, text);
     else
-        hive_buffer_append_text(json, "null");
+        hive_buffer_format(json, ",\"%s\":null", name);
 }

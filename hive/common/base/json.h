@@ -9,8 +9,11 @@
 /* The field if it is a string, or else "". The document owns it. */
 const char *json_text(const cJSON *object, const char *name);
 
+/* Appends a comma and the field "NAME":"TEXT". */
+void json_append_text(struct hive_buffer *json, const char *name, const char *text);
+
 /* Appends a comma and the field "NAME":"TEXT". A text that is NULL or empty is written as null. */
-void json_append_text_field(struct hive_buffer *json, const char *name, const char *text);
+void json_append_text_or_null(struct hive_buffer *json, const char *name, const char *text);
 
 /* Appends the struct at `source` as a whole object: the result of hive_json_append_fields in braces. */
 void json_append_struct(struct hive_buffer *json, const struct hive_json_field *fields, const void *source);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/json.h"
 #include "client/replication_events.h"
 #include "hive/memory.h"
 #include "hive/version.h"
@@ -202,8 +203,7 @@ void recording_append_log(struct hive_buffer *lines, int64_t time_ms, const char
                           size_t bytes)
 {
     begin_line(lines, "log", time_ms);
-    hive_buffer_append_text(lines, ",\"file\":");
-    hive_json_append_string(lines, file, strlen(file));
+    json_append_text(lines, "file", file);
     hive_buffer_append_text(lines, ",\"text\":");
     hive_json_append_string(lines, text, bytes);
     hive_buffer_append_text(lines, "}\n");
