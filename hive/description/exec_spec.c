@@ -6,6 +6,7 @@
 #include <signal.h>
 #include <strings.h>
 
+#include "base/json.h"
 #include "base/parse.h"
 #include "base/task_files.h"
 #include "description/fields.h"
@@ -110,19 +111,9 @@ static int check_port_variables(const struct exec_spec *spec, struct hive_error 
     return 0;
 }
 
-bool exec_spec_has_word(const cJSON *words, const char *wanted)
-{
-    const cJSON *word;
-    cJSON_ArrayForEach(word, words) {
-        if (strcmp(word->valuestring, wanted) == 0)
-            return true;
-    }
-    return false;
-}
-
 bool exec_spec_takes_ports(const cJSON *env_without_ports, const char *variable)
 {
-    return !exec_spec_has_word(env_without_ports, variable) && !exec_spec_has_word(env_without_ports, "*");
+    return !json_list_has(env_without_ports, variable) && !json_list_has(env_without_ports, "*");
 }
 
 static int check_publish(const struct exec_spec *spec, struct hive_error *error)
@@ -130,7 +121,7 @@ static int check_publish(const struct exec_spec *spec, struct hive_error *error)
     const cJSON *publish = spec->publish;
     char listen[HIVE_ADDRESS_BYTES], other[HIVE_ADDRESS_BYTES];
     for (const cJSON *port = publish ? publish->child : NULL; port; port = port->next) {
-        if (!exec_spec_has_word(spec->ports, port->string))
+        if (!json_list_has(spec->ports, port->string))
             return hive_error_set(error, -EINVAL, "\"publish\" has \"%.40s\", which is not one of \"ports\"",
                                   port->string);
         if (relay_read_listen(port, listen))
@@ -159,7 +150,7 @@ static int read_check_port(const cJSON *json, struct exec_spec *spec, struct hiv
     check->port_name = port                                   ? port->valuestring
                        : cJSON_GetArraySize(spec->ports) == 1 ? spec->ports->child->valuestring
                                                               : "http";
-    if (exec_spec_has_word(spec->ports, check->port_name))
+    if (json_list_has(spec->ports, check->port_name))
         return 0;
     return hive_error_set(error, -EINVAL,
                           "\"check_port\" (--check-port) must say which port to check: a number, or the name "

@@ -85,9 +85,6 @@ int exec_spec_load(const char *directory, const char *name, cJSON **document, st
  * caller. */
 char *exec_spec_expand(const char *text, const char *name, const char *value);
 
-/* `words` is an array of texts, or NULL. */
-bool exec_spec_has_word(const cJSON *words, const char *wanted);
-
 /* True if $PORT_NAME is replaced in this variable. Descriptions from before 1.2.0 have "*" for all. */
 bool exec_spec_takes_ports(const cJSON *env_without_ports, const char *variable);
 

@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "base/json.h"
 #include "client/drone_features.h"
 #include "description/exec_spec.h"
 #include "hive/json.h"
@@ -221,7 +222,7 @@ int publisher_check(struct publisher *publisher, const struct fsm *fsm, struct f
             continue;
         }
         for (const cJSON *port = publish->child; port && !result; port = port->next)
-            if (exec_spec_has_word(entry->publish, port->valuestring))
+            if (json_list_has(entry->publish, port->valuestring))
                 result = hive_error_set(error, -EADDRINUSE,
                                         "%s is already published by %s: stop that, or choose another port",
                                         port->valuestring, name_of(&task, id));

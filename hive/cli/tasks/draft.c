@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "base/json.h"
 #include "base/parse.h"
 #include "base/task_files.h"
 #include "cli/cli.h"
@@ -116,7 +117,7 @@ void draft_add_used_ports(struct draft *draft, const char *text, bool may_add)
         char *variable = hive_memdup(at + 1, strspn(at + 1, NAME_CHARACTERS));
         const char *name = variable + strlen("PORT_");
         bool is_new = *name && !hive_json_has(draft->env, variable) &&
-                      !exec_spec_has_word(hive_json_find(draft->program, "ports"), name);
+                      !json_list_has(hive_json_find(draft->program, "ports"), name);
         if (is_new && may_add)
             add_to_set(draft, field_find("ports"), name);
         else if (is_new)

@@ -1,6 +1,7 @@
 /* Values are stored as they are written. "env_without_ports" lists those that the drone must leave alone. */
 #include "cli/tasks/port_variables.h"
 
+#include "base/json.h"
 #include "cli/cli.h"
 #include "description/exec_spec.h"
 #include "hive/memory.h"
@@ -75,7 +76,7 @@ void port_variables_settle(struct draft *draft, const cJSON *old)
     const struct field *field = field_find(PORT_VARIABLES_WITHOUT);
     const cJSON *variable;
     bool has_no_port = cJSON_GetArraySize(hive_json_find(draft->program, "ports")) == 0;
-    bool was_all = exec_spec_has_word(hive_json_find(old, PORT_VARIABLES_WITHOUT), "*") &&
+    bool was_all = json_list_has(hive_json_find(old, PORT_VARIABLES_WITHOUT), "*") &&
                    draft_clear_item(draft, field, "*");
     cJSON_ArrayForEach(variable, draft->env) {
         if (was_all && port_variable_mentions_port(variable) && port_variable_is_in(old, variable))

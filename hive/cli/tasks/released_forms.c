@@ -2,6 +2,7 @@
  * They are closed: a later difference gets a field of its own in description/field_table.c. */
 #include "cli/tasks/released_forms.h"
 
+#include "base/json.h"
 #include "base/task_files.h"
 #include "description/exec_spec.h"
 #include "hive/memory.h"
@@ -90,7 +91,7 @@ void released_files_mark(cJSON *files)
 static bool lists_protected_variables(const cJSON *stored)
 {
     const cJSON *list = hive_json_find(stored, PORT_VARIABLES_WITHOUT);
-    return list && !exec_spec_has_word(list, "*");
+    return list && !json_list_has(list, "*");
 }
 
 static bool has_port_variables_of(const cJSON *program, const cJSON *other)

@@ -186,6 +186,16 @@ const char *json_text(const cJSON *object, const char *name)
     return text ? text : "";
 }
 
+bool json_list_has(const cJSON *texts, const char *wanted)
+{
+    const cJSON *text;
+    cJSON_ArrayForEach(text, texts) {
+        if (strcmp(text->valuestring, wanted) == 0)
+            return true;
+    }
+    return false;
+}
+
 bool hive_json_has(const cJSON *object, const char *name)
 {
     return hive_json_find(object, name) != NULL;

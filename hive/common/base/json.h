@@ -9,6 +9,9 @@
 /* The field if it is a string, or else "". The document owns it. */
 const char *json_text(const cJSON *object, const char *name);
 
+/* Returns true if `texts`, an array of strings or NULL, contains the string `wanted`. */
+bool json_list_has(const cJSON *texts, const char *wanted);
+
 /* Appends a comma and the field "NAME":"TEXT". */
 void json_append_text(struct hive_buffer *json, const char *name, const char *text);
 
