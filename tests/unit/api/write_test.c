@@ -126,6 +126,11 @@ void controller_task_changed(struct controller *controller, const char *address,
     (void)controller, (void)address, (void)task;
 }
 
+void queen_ignore_answer(const struct queen_answer *answer, void *context)
+{
+    (void)answer, (void)context;
+}
+
 bool queen_is_behind(const struct queen *queen)
 {
     (void)queen;
