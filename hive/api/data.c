@@ -143,7 +143,7 @@ static void on_list(const struct queen_answer *answer, void *context)
         if (heir)
             cJSON_AddBoolToObject(entry, "inherited", is_inherited(answer->fsm, data, heir));
         cJSON_AddItemToArray(entries, entry);
-        if (data->replaced_below) /* it may be an heir, whose name alone would skip its original */
+        if (data->inherited_index) /* its name alone would skip the data that it was copied from */
             fsm_data_key(answer->fsm, &data->owner, last);
         else
             fsm_data_label(answer->fsm, &data->owner, last);

@@ -97,11 +97,23 @@ static bool may_have_taken_copy(const struct fsm_data *row, const struct fsm_dat
     return row != original && !existed_before && row->replaced_below > original->bequeathed_index;
 }
 
+/* Returns true if `row` began as a copy of `original`, and only jobs have used the original since. A job can
+ * run beside the heir without a question, so it is no decision for the original, as an adoption is. */
+static bool was_copied_before_job(const struct fsm *fsm, const struct fsm_data *row,
+                                  const struct fsm_data *original)
+{
+    const struct task_row *user = task_row_find(fsm->tasks, original->task);
+    bool is_job = user && !user->task.service && !user->task.scheduled_by;
+    bool is_copy =
+        row->inherited_index > original->replaced_below && row->created_index == original->created_index;
+    return is_job && is_copy && row != original;
+}
+
 const struct fsm_data *fsm_data_heir(const struct fsm *fsm, const struct fsm_data *data)
 {
     const struct fsm_data *heir = data_recorded_heir(fsm, data), *row = NULL;
-    while (!heir && data->bequeathed_index && (row = next_namesake(fsm, &data->owner, row)))
-        if (may_have_taken_copy(row, data))
+    while (!heir && (row = next_namesake(fsm, &data->owner, row)))
+        if (data->bequeathed_index ? may_have_taken_copy(row, data) : was_copied_before_job(fsm, row, data))
             heir = row;
     return heir;
 }

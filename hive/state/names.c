@@ -159,7 +159,8 @@ void fsm_data_key(const struct fsm *fsm, const struct fsm_data_owner *owner, cha
 void fsm_data_label(const struct fsm *fsm, const struct fsm_data_owner *owner,
                     char label[FSM_FULL_NAME_BYTES])
 {
-    struct meanings meanings = {.word = owner->name, .find_heir = fsm_data_heir, .first = *owner, .count = 1};
+    struct meanings meanings = {
+        .word = owner->name, .find_heir = data_recorded_heir, .first = *owner, .count = 1};
     consider_rows(fsm, &meanings);
     if (meanings.count > 1)
         fsm_data_key(fsm, owner, label);

@@ -151,7 +151,7 @@ struct fsm_inheritance {
 
 /* The data of the same name of which an owner gets a copy instead of starting empty. */
 struct fsm_inheritance fsm_data_inheritance(const struct fsm *fsm, const struct fsm_data_owner *heir);
-/* Returns the data that began as a copy of `data`, if the owner of `data` has not started since; else NULL.
+/* Returns the data that began as a copy of `data`, if only jobs have used `data` since; else NULL.
  * The name without an application means that heir. The state does not record who adopts the heir's copy, as
  * after an application was renamed, so the result is then data of the same name that may have done so. */
 const struct fsm_data *fsm_data_heir(const struct fsm *fsm, const struct fsm_data *data);

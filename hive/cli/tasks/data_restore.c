@@ -108,9 +108,19 @@ int data_archive_restore(const struct cli *cli, const struct data_archive *archi
     return data_hold_finish(&hold, status);
 }
 
+/* Returns true if the first entry of a backup's contents.json is the original of the second. Both may be NULL.
+ * A backup of 1.4.0 does not record heirs, but an heir has the higher generation. */
+static bool is_original_of(const cJSON *entry, const cJSON *other)
+{
+    if (hive_json_has(entry, "copied_for") || hive_json_has(other, "copied_for"))
+        return other && strcmp(json_text(entry, "copied_for"), json_text(other, "name")) == 0;
+    return cJSON_GetNumberValue(hive_json_find(entry, "least_generation")) <
+           cJSON_GetNumberValue(hive_json_find(other, "least_generation"));
+}
+
 /* Finds the right file for a restore from a file such as BACKUP/db.1.tar. That file has the data of /db.1,
- * which may be an original that its service had left behind. If the backup also has the data of the owner
- * that db.1 means, `*path` becomes that file, and the caller frees it. Otherwise, an original is refused,
+ * which may be an original that its service had left behind. If its heir is the owner that db.1 means,
+ * `*path` becomes the file of that heir, and the caller frees it. Otherwise, an original is refused,
  * since the user may want either its rows or those of its heir. A full name keeps the file that was given. */
 static enum hive_exit choose_file(const struct cli *cli, const struct data_archive *archive, char **path)
 {
@@ -125,7 +135,8 @@ static enum hive_exit choose_file(const struct cli *cli, const struct data_archi
     char *owner = hive_format("%s/%s", data.record.application, name);
     const char *heir = json_text(backup_folder_find_entry(contents, plain), "copied_for");
     enum hive_exit status = HIVE_EXIT_OK;
-    if (*data.record.application && backup_folder_find_entry(contents, owner)) {
+    if (is_original_of(backup_folder_find_entry(contents, plain),
+                       backup_folder_find_entry(contents, owner))) {
         char *own_file = backup_folder_archive(directory, owner);
         cli_fail(HIVE_EXIT_OK, "%s has the files of %s, and %s those of %s: restoring the %s", archive->path,
                  plain, own_file, owner, separator ? "former" : "latter");

@@ -126,9 +126,9 @@ def test_an_heir_stays_one_when_its_application_is_renamed(cluster, tmp_path):
     do(cluster, "down", application(cluster, "shop"))
     do(cluster, "data", "adopt", "store/db.1", "first", copy.name)
     do(cluster, "apply", application(cluster, "store"))
-    await_starts(cluster, ["alone", "shop", "store"])
+    await_starts(cluster, ["alone", "shop", "store"], "store/db.1")
     do(cluster, "data", "save", "db.1", str(tmp_path / "db.tar"))  # the name alone still means the heir
-    await_starts(cluster, ["alone", "shop", "store", "store"])
+    await_starts(cluster, ["alone", "shop", "store", "store"], "store/db.1")
     do(cluster, "down", application(cluster, "store"))
     run_alone(cluster)
     do(cluster, *advice(await_waiting(cluster, "store/db.1 has used a copy"), f"adopt /db.1 first {copy.name}"))

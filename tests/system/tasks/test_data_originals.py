@@ -56,12 +56,34 @@ def test_the_name_alone_restores_the_rows_that_were_in_use(cluster, tmp_path):
     assert starts(folder_of(cluster)) == ["alone"]
 
 
+def test_the_file_of_the_name_alone_is_restored_if_its_rows_were_in_use(cluster, tmp_path):
+    do(cluster, "down", application(cluster, "shop"))
+    do(cluster, "data", "delete", "/db.1")
+    await_(lambda: len(listing(cluster)["directories"]) == 1, "it is deleted")
+    run_alone(cluster)
+    copy = await_starts(cluster, ["alone", "shop", "alone"])
+    do(cluster, "stop", "--wait", "db")
+    backup = back_up(cluster, tmp_path)
+    do(cluster, "data", "adopt", "shop/db.1", "first", copy.name)
+    do(cluster, "data", "restore", "db.1", str(backup / "db.1.tar"))
+    assert starts(folder_of(cluster)) == ["alone", "shop", "alone"]
+
+
+def test_a_job_on_the_original_is_no_decision_against_the_heir(cluster):
+    do(cluster, "run", "-w", "--job", "--name=db", "--data", "true")
+    do(cluster, "down", application(cluster, "shop"))
+    run_alone(cluster)
+    own = folder_of(cluster, "/db.1")
+    do(cluster, *advice(await_waiting(cluster, "shop/db.1 has used a copy"), f"adopt /db.1 first {own.name}"))
+    await_starts(cluster, ["alone", "alone"], "/db.1")
+
+
 def test_an_original_is_not_restored_for_another_owner_by_its_name_alone(cluster, tmp_path):
     do(cluster, "down", application(cluster, "shop"))
     original = str(back_up(cluster, tmp_path) / "db.1.tar")
     do(cluster, "data", "adopt", "store/db.1", "first", folder_of(cluster).name)
     assert "shop+db.1.tar" in do(cluster, "data", "restore", "db.1", original, status=6)
-    assert starts(folder_of(cluster)) == ["alone", "shop"]
+    assert starts(folder_of(cluster, "store/db.1")) == ["alone", "shop"]
 
 
 def test_the_last_use_of_an_original_is_not_that_of_its_move(cluster):
