@@ -1,4 +1,4 @@
-/* The words of the command that `hive lock`, `hive elect` or `hive watch` runs, and the signals for it. */
+/* Builds the arguments of the command that `hive lock`, `elect` or `watch` runs, and its set of signals. */
 #include <signal.h>
 
 #include "cli/cli.h"
@@ -20,8 +20,10 @@ void cli_add_ending_signals(sigset_t *signals)
                                  SIGTSTP, SIGTTIN, SIGTTOU, SIGURG,  SIGWINCH};
     for (int number = 1; number <= SIGRTMAX; number++) {
         struct sigaction action;
-        /* If it is ignored, as under nohup or in the background of a script, it must not be blocked: blocked
-         * signals are queued all the same. */
+        /*
+         * A signal that is ignored, as under nohup or in the background of a script, must not be blocked: it
+         * would then be queued although it is ignored.
+         */
         bool is_ending = sigaction(number, NULL, &action) == 0 && action.sa_handler == SIG_DFL;
         for (size_t i = 0; i < sizeof others / sizeof *others; i++)
             is_ending &= number != others[i];

@@ -4,10 +4,10 @@
 #include "cli/cli.h"
 #include "hive/cluster_file.h"
 
-#define OFFER_TIMEOUT_MS 500 /* a person waits for it */
+#define OFFER_TIMEOUT_MS 500 /* short, because a person waits for the completion */
 #define UNFINISHED       "/tasks?unfinished=1&limit=1000"
 
-/* Whether the object has the field, with this text in it unless `text` is NULL. */
+/* Returns true if the object has a non-null field `name`, whose value is `text` unless `text` is NULL. */
 static bool has_field(const cJSON *object, const char *name, const char *text)
 {
     const cJSON *field = cJSON_GetObjectItemCaseSensitive(object, name);
@@ -15,9 +15,12 @@ static bool has_field(const cJSON *object, const char *name, const char *text)
            (!text || (cJSON_IsString(field) && strcmp(field->valuestring, text) == 0));
 }
 
-/* Keys and names come from others, and bash inserts an offer without quotes: with "$(…)" in it, the next
- * Enter would run a command. One that begins with '-' would be an option, and the scripts read ':' at the
- * beginning themselves. Most letters of other languages are allowed, but no control characters (0xc2). */
+/*
+ * Returns true if the text is safe to offer as a completion. Keys and names come from others, and bash
+ * inserts an offer without quotes: with "$(…)" in it, the next Enter would run a command. A leading '-' would
+ * make an option, and the completion scripts interpret a leading ':'. Most letters of other languages are
+ * allowed, but no control characters (which begin with 0xc2).
+ */
 static bool is_plain_word(const char *text)
 {
     const char *at = text;

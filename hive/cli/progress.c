@@ -1,4 +1,4 @@
-/* The line of progress. It stays narrower than the terminal, since only the last row can be overwritten. */
+/* The progress line stays narrower than the terminal, since only the last row can be overwritten. */
 #include "cli/progress.h"
 
 #include <stdarg.h>

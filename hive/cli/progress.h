@@ -4,10 +4,13 @@
 
 #include "cli/cli.h"
 
-/* Replaces the line. Nothing is shown with --quiet, in the background, or within 500 ms of the first call. */
+/*
+ * Shows this text as the progress line, in place of the previous one. Nothing is shown with --quiet, in the
+ * background, or within 500 ms of the first call.
+ */
 void cli_progress(const struct cli *cli, const char *format, ...) __attribute__((format(printf, 2, 3)));
 
-/* Erases the line. Call it before other output; cli_fail does. */
+/* Erases the progress line. Call this before any other output; cli_fail() does so itself. */
 void cli_progress_clear(void);
 
 #endif

@@ -1,4 +1,4 @@
-/* Each round of the search surveys all queens, and remembers those that it finds. */
+/* Searches for a queen to talk to. Each round surveys all queens, and remembers those that it finds. */
 #include "cli/seek.h"
 
 #include <signal.h>
@@ -48,7 +48,10 @@ void cli_survey_explain(const struct survey *status, char reason[CLI_REASON_BYTE
     }
 }
 
-/* The next queen in turn. One that reports a problem comes last: it may be unable to catch up. */
+/*
+ * Returns the next queen in round-robin order that has answered and is as `wanted`, or NULL. If a queen with
+ * a leader is wanted, one that reports a problem comes last, since it may be unable to catch up.
+ */
 static const struct survey_node *find_next(const struct cli_seek *seek, const struct survey *status,
                                            enum cli_wanted wanted)
 {
@@ -112,7 +115,7 @@ int cli_open_signals(void)
 {
     sigset_t ends;
     sigemptyset(&ends);
-    if (hive_process_hangup() != HIVE_HANGUP_IGNORED) /* else it is under nohup */
+    if (hive_process_hangup() != HIVE_HANGUP_IGNORED) /* nohup makes it ignored */
         sigaddset(&ends, SIGHUP);
     cli_add_ending_signals(&ends);
     sigprocmask(SIG_BLOCK, &ends, NULL);

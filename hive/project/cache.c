@@ -1,4 +1,4 @@
-/* Reading a file sets its time of modification, by which the oldest are found. */
+/* Reading a file of the cache sets its modification time, so that trimming can find the oldest files. */
 #include "project/cache.h"
 
 #include <dirent.h>
@@ -122,6 +122,7 @@ static void keep(struct cached *files, size_t count, const char *name)
         file->is_kept = true;
 }
 
+/* Marks the index and all pieces of a project in `files` as kept. Returns the result of reading the index. */
 static int keep_project(const char *cache, const char *id, struct cached *files, size_t count)
 {
     struct hive_buffer index = {0};

@@ -1,4 +1,4 @@
-/* fnmatch(3) cannot be used: it lacks "**", and differs from git in brackets. */
+/* Patterns are matched here because fnmatch(3) lacks "**", and treats brackets differently from git. */
 #include "project/ignore.h"
 
 #include <assert.h>
@@ -11,7 +11,7 @@
 struct ignore_rule {
     char *pattern;
     size_t folder_bytes;
-    /* An anchored pattern is for the whole path, another one for its last part. */
+    /* An anchored pattern is matched against the whole path, and any other against its last component. */
     bool is_exception, is_for_folders, is_anchored;
     bool is_unlike_git;
 };
@@ -36,9 +36,13 @@ static void add_rule(struct ignore *ignore, const char *line, const char *end, s
     ignore->rules[ignore->count++] = rule;
 }
 
+/*
+ * Adds the rule on a line as git reads it. If the line has stray blanks or a leading "./", a second rule is
+ * added without them.
+ */
 static void add_line(struct ignore *ignore, const char *line, size_t folder_bytes)
 {
-    const char *end = line; /* without the spaces at the end that have no backslash */
+    const char *end = line; /* excludes trailing spaces that are not escaped */
     for (const char *at = line; *at; at++) {
         if (*at == ' ')
             continue;
@@ -78,14 +82,17 @@ void ignore_truncate(struct ignore *ignore, size_t count)
     }
 }
 
-/* Takes one byte of a pattern, which a backslash may precede. 0 at its end. */
+/* Consumes and returns the next byte of a pattern, skipping a backslash before it. Returns 0 at the end. */
 static unsigned char take_byte(const char **pattern)
 {
     *pattern += **pattern == '\\';
     return **pattern ? (unsigned char)*(*pattern)++ : 0;
 }
 
-/* Takes what follows a "[", up to its "]". Brackets that are malformed match nothing. */
+/*
+ * Consumes a bracket expression, from after its "[" through its "]", and returns true if the expression
+ * matches `byte`. A malformed expression matches nothing.
+ */
 static bool take_brackets(const char **pattern, unsigned char byte)
 {
     bool is_negated = **pattern == '!' || **pattern == '^', is_listed = false;
@@ -115,7 +122,7 @@ static bool take_brackets(const char **pattern, unsigned char byte)
     return is_listed != is_negated && byte != '/';
 }
 
-/* Takes the part of a pattern that stands for one byte. True if it matches this one. */
+/* Consumes one literal byte, "?" or bracket expression of a pattern. Returns true if it matches `byte`. */
 static bool take_match(const char **pattern, unsigned char byte)
 {
     if (**pattern != '?' && **pattern != '[')
@@ -123,7 +130,10 @@ static bool take_match(const char **pattern, unsigned char byte)
     return *(*pattern)++ == '?' ? byte != '/' : take_brackets(pattern, byte);
 }
 
-/* After a mismatch, the last "*" takes one more byte, or else the last "**" one more folder. */
+/*
+ * Returns true if the whole path matches the gitignore pattern. After a mismatch, the search backtracks: the
+ * last "*" takes one more byte, or else the last "**" takes one more folder.
+ */
 static bool path_matches(const char *pattern, const char *path)
 {
     struct resumption {

@@ -138,7 +138,7 @@ bool listing_remove(struct listing *listing, const char *path)
 
 /* ---- limits ---- */
 
-/* The entries from `first` up to `end`. */
+/* The entries of a listing from `first` up to `end`, with the number and total size of their files. */
 struct part {
     size_t first, end, files;
     uint64_t bytes;
@@ -151,7 +151,7 @@ static void extend(struct part *part, const struct listing *listing)
     part->bytes += entry->size;
 }
 
-/* An entry with all that is below it. */
+/* Returns the range that consists of entry `first` and all entries below it. */
 static struct part part_at(const struct listing *listing, size_t first)
 {
     struct part part = {.first = first, .end = first};
@@ -162,7 +162,7 @@ static struct part part_at(const struct listing *listing, size_t first)
 
 static void append_size(struct hive_buffer *text, struct part part)
 {
-    uint64_t tenths = (part.bytes * 10 + (1 << 20) - 1) >> 20; /* rounded up, so never equal to the limit */
+    uint64_t tenths = (part.bytes * 10 + (1 << 20) - 1) >> 20; /* rounded up, to stay above the limit */
     hive_buffer_format(text, "%" PRIu64 ".%" PRIu64 " MiB in %zu file%s", tenths / 10, tenths % 10,
                        part.files, part.files == 1 ? "" : "s");
 }
@@ -172,12 +172,13 @@ static bool is_larger(struct part a, struct part b, bool by_bytes)
     return by_bytes ? a.bytes > b.bytes : a.end - a.first > b.end - b.first;
 }
 
+/* Appends the names and sizes of the largest top-level entries, by bytes or else by number of entries. */
 static void append_largest(struct hive_buffer *text, const struct listing *listing, bool by_bytes)
 {
     struct part largest[NAMED_PARTS] = {{0}};
     size_t at = 0;
     while (at + 1 < listing->count && listing_skip(listing, at) == listing->count)
-        at++; /* a folder that has everything is no help */
+        at++; /* skips a folder that contains everything, since naming it would not help */
     while (at < listing->count) {
         struct part part = part_at(listing, at);
         at = part.end;
@@ -237,7 +238,7 @@ void listing_encode(const struct listing *listing, struct hive_buffer *bytes)
     }
 }
 
-/* NULL: there are fewer bytes. */
+/* Consumes `bytes` bytes of `rest` and returns their address. Returns NULL if fewer bytes are left. */
 static const void *take(struct fsm_bytes *rest, size_t bytes)
 {
     if (bytes > rest->size)
@@ -276,7 +277,10 @@ static bool take_entry(struct fsm_bytes *rest, struct project_entry *entry)
     return true;
 }
 
-/* The parent must be the last entry, or one of the folders above that. */
+/*
+ * Returns true if an entry with this path may be the next one of the listing. The path must sort after the
+ * last entry, and its parent must be that entry or one of the folders above it.
+ */
 static bool may_follow(const struct listing *listing, const char *path)
 {
     const char *slash = strrchr(path, '/');

@@ -1,5 +1,7 @@
-/* Cuts a stream with a rolling gear hash, and compresses and verifies its pieces. Other places for the cuts
- * would give every project a new id, and the next 'hive apply' would replace all instances. */
+/*
+ * Cuts a stream with a rolling gear hash, and compresses and verifies its pieces. The places of the cuts must
+ * not change: every project would get a new id, and the next 'hive apply' would replace all instances.
+ */
 #include "project/pieces.h"
 
 #include <assert.h>
@@ -17,7 +19,7 @@ enum {
     INDEX_VERSION = 1,
     LEAST_BYTES = 32 * 1024,
     CUT_BITS = 16,     /* beyond LEAST_BYTES, one in 2^CUT_BITS places is a cut */
-    WINDOW_BYTES = 64, /* on which the hash depends */
+    WINDOW_BYTES = 64, /* the number of bytes on which the rolling hash depends */
 };
 
 _Static_assert((PROJECT_BYTES + PROJECT_LISTING_BYTES) / LEAST_BYTES + 2 <= PROJECT_PIECES, "an index fits");
@@ -36,6 +38,7 @@ bool pieces_is_id(const char *text)
     return strspn(text, digits) == PROJECT_ID_DIGITS && !text[PROJECT_ID_DIGITS];
 }
 
+/* Returns the size of the first piece of `data`. `gear` has a fixed random number for each byte value. */
 static size_t find_cut(const uint64_t *gear, const uint8_t *data, size_t bytes)
 {
     size_t most = MIN(bytes, (size_t)PROJECT_PIECE_BYTES);

@@ -7,7 +7,10 @@
 
 #include "hive/memory.h"
 
-/* `place` has room for one more byte, which shows that the file has grown. */
+/*
+ * Reads the local file of an entry into `place`, and fails if the file no longer has the listed size. `place`
+ * must have room for one more byte, which shows whether the file has grown.
+ */
 static int read_content(const struct project_entry *entry, char *place, struct hive_error *error)
 {
     int file = open(entry->source, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
@@ -48,7 +51,7 @@ int project_build(struct project *project, const char *old_stream, struct hive_e
 {
     struct hive_buffer listing = {0};
     hive_buffer_append_text(&listing, "");
-    listing_encode(&project->listing, &listing); /* its size does not depend on the hashes */
+    listing_encode(&project->listing, &listing); /* only for its size, which does not depend on hashes */
     size_t bytes = listing.size + listing_content_bytes(&project->listing);
     project->stream = hive_malloc(bytes + 1);
     int result = listing.size <= PROJECT_LISTING_BYTES
@@ -67,7 +70,10 @@ int project_build(struct project *project, const char *old_stream, struct hive_e
     return result;
 }
 
-/* The pieces of the contents do not depend on the listing, so only that is cut again. */
+/*
+ * Returns true if the project would have this id with `listing` in place of its own listing. The pieces with
+ * the contents of files do not depend on the listing, so only the listing is cut again.
+ */
 static bool has_id_with(const struct project *project, const struct listing *listing, const char *id)
 {
     struct hive_buffer encoded = {0}, index = {0};
@@ -96,7 +102,7 @@ bool project_differs_by_umask(const struct project *project, const char *id)
         for (size_t i = 0; i < trial.count; i++) {
             struct project_entry *entry = &trial.entries[i];
             *entry = project->listing.entries[i];
-            /* A key may be private under every umask, and listing_add_parents uses none. */
+            /* A private key may have the same mode under every umask, and implied parents always do. */
             bool is_kept = entry->type == ENTRY_LINK || (turn & KEEPS_PRIVATE && !(entry->mode & 077)) ||
                            (turn & KEEPS_PARENTS && !entry->rank);
             if (!is_kept)

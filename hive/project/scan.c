@@ -31,15 +31,21 @@ static int fail(const struct scan *scan, const char *path, int code)
     return hive_error_set(scan->error, -code, "cannot read %s: %s", path, strerror(code));
 }
 
-/* Git finds no rules in UTF-16, which PowerShell writes, or in lines that all end with CR alone. Decoding
- * refuses a file of which only a part is UTF-16. */
+/*
+ * Returns true if the text of a .hiveignore may be in UTF-16, which PowerShell writes, or may have lines that
+ * all end with CR alone. Git finds no rules in such a file. Decoding refuses a file of which only a part is
+ * UTF-16.
+ */
 static bool needs_decoding(const struct hive_buffer *text)
 {
     bool is_utf16 = (uint8_t)text->data[0] >= 0xfe || strlen(text->data) < text->size;
     return is_utf16 || !memchr(text->data, '\n', text->size);
 }
 
-/* The folder is named by the first `bytes` of the path; 0: the current one. */
+/*
+ * Adds the rules of a folder's .hiveignore to the scan, if there is such a file. The first `bytes` bytes of
+ * `folder` name the folder, and 0 means the current directory.
+ */
 static int read_rules(struct scan *scan, const char *folder, size_t bytes)
 {
     struct hive_buffer text = {0};
@@ -70,7 +76,7 @@ static int read_rules_above(struct scan *scan)
     return result;
 }
 
-/* The target, which the caller frees; or NULL and errno. */
+/* Returns the target of a symbolic link, which the caller frees. On failure, returns NULL and sets errno. */
 static char *read_link(const char *path)
 {
     char target[PATH_MAX];
@@ -78,7 +84,7 @@ static char *read_link(const char *path)
     return bytes < 0 ? NULL : hive_memdup(target, (size_t)bytes);
 }
 
-/* Its path in the project, which the caller frees. */
+/* Returns the path that a file of the walk has in the project. The caller frees the path. */
 static char *path_of(const struct scan *scan, const FTSENT *found)
 {
     const char *top = scan->source->path;
@@ -87,14 +93,14 @@ static char *path_of(const struct scan *scan, const FTSENT *found)
     return hive_format("%s%s%s", top, *top && *rest ? "/" : "", rest);
 }
 
-/* True if one of two paths is the other one, or is below it. "" is the top. */
+/* Returns true if two paths are equal, or one is below the other. An empty path is the top folder. */
 static bool are_related(const char *a, const char *b)
 {
     return !*a || !*b || !strcmp(a, b) || listing_is_below(a, b, strlen(b)) ||
            listing_is_below(b, a, strlen(a));
 }
 
-/* True if a relative link names a place that a source fills. */
+/* Returns true if the relative `target` of a link names a place in the project that a source fills. */
 static bool leads_inside(const struct scan *scan, const FTSENT *link, const char *target)
 {
     const FTSENT *folder = link->fts_parent;
@@ -118,7 +124,7 @@ static bool leads_inside(const struct scan *scan, const FTSENT *link, const char
     return is_inside && is_filled;
 }
 
-/* True if the rules leave out what a path leads to, under its real name. */
+/* Returns true if `path`, with all links resolved, is excluded by the .hiveignore files above it. */
 static bool leads_to_ignored(const struct scan *scan, const char *path, bool is_folder)
 {
     struct scan other = {.request = scan->request};
@@ -147,7 +153,10 @@ static bool is_behind_link(const FTSENT *found)
     return false;
 }
 
-/* A link stays one if its target is missing or left out, or if the copy would have to contain itself. */
+/*
+ * Returns true if the target of a link can be copied in place of the link. It cannot if it is missing, is
+ * ignored, is neither a file nor a folder, or if the copy would have to contain itself.
+ */
 static bool can_copy(const struct scan *scan, const FTSENT *link)
 {
     struct stat status;
@@ -171,6 +180,7 @@ static bool must_follow(const struct scan *scan, const FTSENT *link)
     return is_wanted && can_copy(scan, link);
 }
 
+/* Fills in the type, mode, size, source and link target of an entry from a file of the walk. */
 static int describe(const struct scan *scan, const FTSENT *found, struct project_entry *entry)
 {
     if (found->fts_info == FTS_NS || found->fts_info == FTS_ERR)
@@ -209,6 +219,7 @@ static int add(const struct scan *scan, const FTSENT *found)
     return 0;
 }
 
+/* Handles one step of the walk: skips an ignored file, follows a link, or adds an entry to the listing. */
 static int visit(struct scan *scan, FTS *tree, FTSENT *found)
 {
     bool is_folder = found->fts_info == FTS_D;
@@ -234,7 +245,7 @@ static int visit(struct scan *scan, FTS *tree, FTSENT *found)
     if (is_in_shared && hive_file_check_owner(found->fts_path, scan->error) == -EPERM)
         return -EPERM;
     if (found->fts_info == FTS_SL && !found->fts_pointer && must_follow(scan, found)) {
-        found->fts_pointer = found; /* marks it for its second visit, and for all below it */
+        found->fts_pointer = found; /* marks the link as followed; see is_behind_link() */
         return fts_set(tree, found, FTS_FOLLOW);
     }
     if (!result && is_folder)

@@ -5,29 +5,38 @@
 #include "project/listing.h"
 
 struct scan_source {
-    /* The file or folder. If it is a link itself, that is followed. */
+    /* The path of the local file or folder. If it is a link itself, the link is followed. */
     char *root;
-    /* The .hiveignore files apply from the folder on that is named by so many bytes of `root`. */
+    /* The length of the part of `root` that names the highest folder whose .hiveignore applies. */
     size_t base_bytes;
-    /* Its path in the project; empty: the top. */
+    /* The path that the source gets in the project. An empty path is the top folder. */
     char *path;
 };
 
-/* Frees both texts. */
+/* Frees `root` and `path`. */
 void scan_source_finish(struct scan_source *source);
 
-/* A relative link that leads out of all sources would dangle on the drone, so it is listed as what it leads
- * to. An absolute one names a path of the drone, and stays a link. */
+/*
+ * The sources of one project, and what the scan finds out about them. A relative link that leads out of all
+ * sources would dangle on the drone, so its target is listed in its place. An absolute link names a path on
+ * the drone, and stays a link unless `copies_absolute_links` is set.
+ */
 struct scan_request {
     const struct scan_source *sources;
     size_t count;
     bool copies_absolute_links;
-    /* Results: there is a .hiveignore; the first path left out unlike in git, which the caller frees. */
+    /*
+     * Results: whether a .hiveignore was found, and the first path that was left out although git would keep
+     * it. The caller frees that path.
+     */
     bool is_marked;
     char *unlike_git;
 };
 
-/* Appends the source with this number, and all that is below it. Returns 0 or a negative errno. */
+/*
+ * Adds source `number` of the request to the listing, with all files below it that no .hiveignore excludes.
+ * Returns 0 or a negative errno.
+ */
 int scan_tree(struct scan_request *request, size_t number, struct listing *listing, struct hive_error *error);
 
 #endif

@@ -14,7 +14,7 @@ struct progress {
 
 struct slot {
     struct progress *progress;
-    struct hive_pending_call *call; /* NULL: it is free */
+    struct hive_pending_call *call; /* NULL if the slot is free */
     size_t number;
 };
 

@@ -27,13 +27,13 @@ struct backup {
     struct cli cli;
     int64_t keep;
     struct hive_strings excluded;
-    /* The folder, and the backups that it had before, oldest first. */
+    /* The destination folder, and the names of the backups that it had before, oldest first. */
     const char *folder;
     struct hive_strings older;
-    /* Owned: where it is written until it is complete, and what becomes contents.json. */
+    /* The directory of the backup until it is complete, and the future contents.json. Both are owned. */
     char *directory;
     cJSON *contents;
-    /* Instances that did not start again. */
+    /* The number of instances that did not start again after their data was saved. */
     int failed_starts;
 };
 
@@ -79,7 +79,10 @@ static cJSON *post(const struct cli *cli, const char *path, const char *body, en
     return cli_call_json(cli, call, NULL, status);
 }
 
-/* Requests what a joining queen gets, so that any client with the token can make a backup. */
+/*
+ * Requests a certificate as a joining queen does, and returns the answer, which has the authority's key and
+ * the cluster's token. In this way any client with the token can make a backup. Returns NULL on failure.
+ */
 static cJSON *request_secrets(const struct cli *cli, const struct hive_join_token *joining,
                               enum hive_exit *status)
 {
@@ -145,7 +148,10 @@ static char *full_name(const char *application, const char *label)
     return strchr(label, '/') ? hive_strdup(label) : hive_format("%s/%s", application, label);
 }
 
-/* The entries of contents.json, or NULL after an error. */
+/*
+ * Returns a JSON array with an entry for contents.json for each data directory of the cluster that is not
+ * being deleted. Returns NULL after an error.
+ */
 static cJSON *list_data(const struct cli *cli, enum hive_exit *status)
 {
     cJSON *list = cli_get_pages(cli, "/data?limit=1000", "directories", status);
@@ -164,7 +170,10 @@ static cJSON *list_data(const struct cli *cli, enum hive_exit *status)
     return entries;
 }
 
-/* The snapshot comes first, so that no data is older than what it records, such as a finished migration. */
+/*
+ * Saves a snapshot of the cluster into the backup, and lists the data directories to save. The snapshot is
+ * taken first, so that no data is older than what the snapshot records, such as a finished migration.
+ */
 static int save_state(struct backup *backup)
 {
     enum hive_exit listed;
@@ -186,7 +195,10 @@ static int save_state(struct backup *backup)
     return status;
 }
 
-/* A cluster that was started empty by mistake must not displace the backups of the real one. */
+/*
+ * Returns true if the backup in `directory` was made of the cluster that is being saved. A cluster that was
+ * started empty by mistake must not displace the backups of the real one.
+ */
 static bool is_of_this_cluster(const struct backup *backup, const char *directory)
 {
     cJSON *contents = backup_folder_read(directory, NULL);
@@ -195,7 +207,7 @@ static bool is_of_this_cluster(const struct backup *backup, const char *director
     return is_own;
 }
 
-/* The name of the newest backup with this data, or "". */
+/* Returns the name of this cluster's newest earlier backup that has the data `name`, or "" if none has. */
 static const char *find_last_backup(const struct backup *backup, const char *name)
 {
     const char *found = "";
@@ -212,7 +224,10 @@ static const char *find_last_backup(const struct backup *backup, const char *nam
     return found;
 }
 
-/* Moves an entry of contents.json from "data" to "left_out". `word` is its name for the user. */
+/*
+ * Moves an entry of contents.json from "data" to "left_out", and reports that. `word` is the name of the data
+ * in the message.
+ */
 static void leave_out(struct backup *backup, cJSON *entries, cJSON *entry, const char *word)
 {
     cJSON *left_out = cJSON_GetObjectItemCaseSensitive(backup->contents, "left_out");
@@ -226,7 +241,7 @@ static void leave_out(struct backup *backup, cJSON *entries, cJSON *entry, const
                *last ? "was last saved in " : "no backup in this folder has", last);
 }
 
-/* Leaves out the data that --exclude names. The leader knows which owner a name alone means. */
+/* Leaves out the data that --exclude names with `word`. The leader resolves a name without application. */
 static void exclude(struct backup *backup, cJSON *entries, const char *word)
 {
     cJSON *entry, *found = NULL;
@@ -244,8 +259,11 @@ static void exclude(struct backup *backup, cJSON *entries, const char *word)
                  *data.error.message ? data.error.message : "it is left out anyway");
 }
 
-/* Records the heir in the entry of an original. Returns false if the original cannot be saved now. It then
- * fails no backup, because its service has continued with the heir's copy. */
+/*
+ * Checks whether the entry's data is an original that was copied for an heir (see state/data.c), and if so
+ * records the heir in the entry. Returns false if it is an original and cannot be saved now. That does not
+ * fail the backup, because the service has continued with the heir's copy.
+ */
 static bool check_original(const struct backup *backup, cJSON *entry)
 {
     struct hive_health drone = {0};
@@ -253,7 +271,7 @@ static bool check_original(const struct backup *backup, cJSON *entry)
     if (data_hold_look_up(&data) || !*data.record.heir)
         return true;
     cJSON_AddStringToObject(entry, "copied_for", data.record.heir);
-    if (strcmp(data.record.condition, "current") == 0) /* the leader may not have missed the drone yet */
+    if (strcmp(data.record.condition, "current") == 0) /* the leader may be unaware of a failure */
         cli_get_health(data.record.site.drone, backup->cli.timeout_ms, &drone);
     bool is_there = *drone.id;
     hive_health_finish(&drone);
@@ -263,7 +281,7 @@ static bool check_original(const struct backup *backup, cJSON *entry)
     return is_there;
 }
 
-/* Names all data of that drone, so that one more attempt is enough. */
+/* Prints the --exclude options for all data on an absent drone, so that one more attempt is enough. */
 static void advise_exclusion(const struct backup *backup, const char *drone)
 {
     char *names = cli_list_data_of_drone(&backup->cli, drone, true);
@@ -328,7 +346,10 @@ static int save_all(struct backup *backup)
 
 /* ---- the folder ---- */
 
-/* It may hold the only copy of data that the new backup leaves out. */
+/*
+ * Returns true if --keep must spare the backup `name`, because it is the newest one with data that the new
+ * backup leaves out.
+ */
 static bool is_spared(const struct backup *backup, const char *name)
 {
     const cJSON *entry, *entries = hive_json_find(backup->contents, "left_out");
@@ -338,7 +359,10 @@ static bool is_spared(const struct backup *backup, const char *name)
     return false;
 }
 
-/* A backup is renamed before it is deleted, so that what is left of it is never taken for a whole one. */
+/*
+ * Deletes this cluster's backups beyond the number that --keep allows. Each is renamed first, so that a
+ * partly deleted backup is never taken for a whole one.
+ */
 static int delete_old(const struct backup *backup, struct hive_error *error)
 {
     const struct hive_strings *older = &backup->older;
@@ -356,6 +380,7 @@ static int delete_old(const struct backup *backup, struct hive_error *error)
     return result;
 }
 
+/* Gives the finished backup its final name, deletes old backups, and prints the result. */
 static int complete(struct backup *backup, long number)
 {
     const char *folder = backup->folder;
@@ -387,7 +412,7 @@ static int save_into(struct backup *backup)
     struct hive_error error;
     long number = backup_folder_list(backup->folder, &backup->older) + 1;
     save_target_watch(backup->folder, NULL, DELETE_S);
-    /* A command that was killed has left it. */
+    /* A command that was killed may have left an incomplete backup. */
     if (hive_file_remove_tree(backup->directory, &error))
         return cli_fail(HIVE_EXIT_FAILED, "%s", error.message);
     int signals = cli_open_signals(), status = cli_end_by_signal(signals, save_all(backup));
@@ -400,7 +425,10 @@ static int save_into(struct backup *backup)
     return status;
 }
 
-/* A folder that everybody can write to is refused, unless its file system has no other kind. */
+/*
+ * Creates the destination folder if necessary, and checks that it is safe to use. A folder that everybody can
+ * write to is refused, unless its file system cannot restrict access.
+ */
 static int open_folder(const struct backup *backup, struct hive_error *error)
 {
     int result = hive_file_make_directories(backup->folder, 0700, error);

@@ -1,4 +1,4 @@
-/* hive wait: until there is a leader, and enough queens and drones are ready. */
+/* hive wait: waits until there is a leader, and enough queens and drones are ready. */
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
@@ -9,15 +9,15 @@
 #include "hive/api.h"
 #include "hive/clock.h"
 
-#define CONFIRM_MS 300 /* for new answers to the leader's heartbeats, even if --timeout is shorter */
+#define CONFIRM_MS 300 /* the least wait for answers to new heartbeats, even if --timeout is shorter */
 #define JITTER_MS  2   /* a leader of version 0.3.0 rounds the time of the same answer differently */
 
 /* The state of the current leader when this command first saw it. A leader that has lost its majority, and a
  * follower that is far behind, both report that they are ready: only progress beyond this state counts. */
 struct baseline {
-    char id[HIVE_NAME_BYTES]; /* the cluster may be replaced by one with the same term */
+    char id[HIVE_NAME_BYTES]; /* the leader's id; a new cluster may have the same term */
     uint64_t term;
-    uint64_t log_last; /* not its commit index, which is too low just after an election */
+    uint64_t log_last; /* the leader's last index; its commit index is too low just after an election */
     int64_t ack_ms;    /* the latest answer of a peer, on the leader's clock */
 };
 
@@ -45,8 +45,11 @@ const struct hive_option cli_wait_options[] = {
     CLI_OPTIONS,
 };
 
-/* A drone that has died counts as healthy until it has missed several heartbeats. So only answers of the last
- * `age_ms` count. Those of a drone that belongs to another cluster are not reported. */
+/*
+ * Returns true if the drone has answered the leader within the last `age_ms`. The state "healthy" is not
+ * enough, since a dead drone keeps it until it has missed several heartbeats. The leader does not report
+ * answers of a drone that belongs to another cluster.
+ */
 static bool has_drone_answered(const struct hive_health *leader, const struct hive_drone_health *drone,
                                int64_t age_ms)
 {
@@ -96,8 +99,11 @@ static bool has_caught_up(const struct survey_node *queen, const struct baseline
     return queen->is_answered && queen->health.ready && queen->health.log_applied >= baseline->log_last;
 }
 
-/* The leader knows what a peer has on its disk, and the peer whether it is ready. `status` has an entry for
- * each address of a queen, since the leader may know it by another one than the queen itself. */
+/*
+ * Counts the voters that are ready and have caught up with the baseline. The leader knows what a peer has on
+ * its disk, and only the peer knows whether it is ready. `status` has an entry for each address of a queen,
+ * since the leader may know a queen by another address than the queen itself does.
+ */
 static int64_t count_ready_queens(const struct survey *status, const struct survey_node *leader,
                                   const struct baseline *baseline)
 {
@@ -116,7 +122,10 @@ static int64_t count_ready_queens(const struct survey *status, const struct surv
     return count;
 }
 
-/* UNAVAILABLE: the cluster is not as wanted yet, and `reason` says what is missing. */
+/*
+ * Checks once whether the cluster has a leader and enough ready queens and drones. If it does not yet,
+ * returns HIVE_EXIT_UNAVAILABLE, and `reason` says what is missing.
+ */
 static enum hive_exit check_cluster(struct wait *wait, struct hive_error *reason)
 {
     enum hive_exit exit_status = cli_look_up(&wait->cli, reason);

@@ -17,10 +17,10 @@
 
 /* A drone that is healthy now, or the one that had the data of an entry. */
 struct holder {
-    struct data_site site; /* without a directory */
+    struct data_site site; /* its `directory` is unused */
     char labels[HIVE_LABELS_BYTES];
     bool allows_exec, allows_container;
-    /* Of a healthy one: how many former drones it replaces. */
+    /* For a healthy drone, the number of former drones that it replaces. */
     int replaced;
 };
 
@@ -35,7 +35,7 @@ struct entry {
 struct restore {
     struct cli cli;
     char *directory;
-    /* Of contents.json. */
+    /* The id of the saved cluster and the list of its data, from contents.json. */
     char cluster[HIVE_CLUSTER_ID_BYTES];
     struct entry *entries;
     size_t count;
@@ -95,7 +95,10 @@ static int read_contents(struct restore *restore, struct hive_error *error)
     return result;
 }
 
-/* In the cluster that was saved, a drone that is merely away would get its old data back. */
+/*
+ * Waits for a leader, and fails if the cluster is the one that was saved. In that cluster, a drone that is
+ * merely away would get its old data back.
+ */
 static enum hive_exit check_cluster(const struct restore *restore)
 {
     struct cli_seek seek;
@@ -119,6 +122,7 @@ static enum hive_exit check_cluster(const struct restore *restore)
 
 /* ---- drones ---- */
 
+/* Adds the healthy, undrained drones that run programs or containers from a page of GET /drones. */
 static enum hive_exit add_drones(cJSON *page, void *context)
 {
     struct restore *restore = context;
@@ -145,7 +149,10 @@ static enum hive_exit add_drones(cJSON *page, void *context)
     return HIVE_EXIT_OK;
 }
 
-/* Higher is better. Above all, the drone must be able to run what the former one ran. */
+/*
+ * Returns a score for how well `drone` can replace `former`; higher is better. It counts most that the drone
+ * allows what the former one allowed, then that it has its labels, and then its name or address.
+ */
 static int likeness(const struct holder *drone, const struct holder *former)
 {
     bool allows_as_much =
@@ -156,7 +163,10 @@ static int likeness(const struct holder *drone, const struct holder *former)
     return 4 * allows_as_much + 2 * has_labels + is_namesake;
 }
 
-/* Data that shared a drone does so again, and other data is spread. Namesakes are assigned first. */
+/*
+ * Chooses a target drone for each entry that has none yet, if the best drone reaches `least_likeness`. Data
+ * that shared a drone does so again, and other data is spread over equally good drones.
+ */
 static void assign(struct restore *restore, int least_likeness)
 {
     for (struct entry *entry = restore->entries; entry < restore->entries + restore->count; entry++) {
@@ -199,7 +209,10 @@ static bool is_healthy(const struct restore *restore, const char *address)
     return false;
 }
 
-/* Waits until the leader has the list of a drone that is back. */
+/*
+ * Gets the cluster's record of the entry's data. If the data's drone is healthy but has not yet reported its
+ * directories to the leader, waits for that report. Prints any error.
+ */
 static enum hive_exit look_up(const struct restore *restore, const struct entry *entry,
                               struct data_record *record)
 {
@@ -227,8 +240,11 @@ struct choice {
     char *command;
 };
 
-/* Fails if a drone has a copy that another cluster has used. That may be the saved cluster, which has moved
- * the data after the backup, or one that was restored from an older backup. Generations cannot tell which. */
+/*
+ * Fails if a page of GET /data shows a copy of the data that another cluster has used. That may be the saved
+ * cluster, which has moved the data after the backup, or one that was restored from an older backup.
+ * Generations cannot tell which, so the message names both choices.
+ */
 static enum hive_exit refuse_other_copy(cJSON *page, void *context)
 {
     const struct choice *choice = context;
@@ -248,6 +264,7 @@ static enum hive_exit refuse_other_copy(cJSON *page, void *context)
     return HIVE_EXIT_OK;
 }
 
+/* Restores the data of one entry from its archive, unless a drone still has a copy that is recent enough. */
 static int put_back(struct restore *restore, const struct entry *entry)
 {
     struct choice choice = {0};
@@ -298,6 +315,7 @@ static void warn_of_left_out(const struct restore *restore)
     }
 }
 
+/* Lets the restored cluster create new data, releases all held tasks, and prints the result. */
 static enum hive_exit release(struct restore *restore)
 {
     const struct hive_call confirmation = {.method = "POST", .path = "/data/confirm", .is_idempotent = true};

@@ -1,5 +1,8 @@
-/* Tickets are the keys hive/waiters/DIGEST/RANDOM, in the order of their leases, whose ids are log indexes.
- * DIGEST is that of the lock's key, which itself may have slashes and the greatest length of a key. */
+/*
+ * A ticket is a key hive/waiters/DIGEST/RANDOM. Tickets are ordered by the ids of their leases, which are log
+ * indexes. DIGEST is a hash of the lock's key, since that key may contain slashes and may already have the
+ * greatest allowed length.
+ */
 #include "cli/keys/lock_queue.h"
 
 #include <inttypes.h>
@@ -37,8 +40,8 @@ struct ticket {
 struct listing {
     struct ticket *tickets;
     size_t count;
-    uint64_t index; /* of the first page */
-    char *next;     /* where the next page begins; NULL: there is none */
+    uint64_t index; /* the log index of the first page */
+    char *next;     /* where the next page begins, or NULL after the last page */
 };
 
 static void add_page(struct listing *listing, const struct hive_answer *answer)
@@ -48,7 +51,7 @@ static void add_page(struct listing *listing, const struct hive_answer *answer)
     cJSON_ArrayForEach(entry, cJSON_GetObjectItemCaseSensitive(page, "entries")) {
         const char *key;
         int64_t lease;
-        /* A key without a lease would never make room. */
+        /* A key without a lease is skipped, since it would block the queue for ever. */
         if (hive_json_string(entry, "key", &key, NULL) ||
             hive_json_int(entry, "lease", 1, INT64_MAX, &lease, NULL))
             continue;
@@ -116,7 +119,10 @@ enum hive_exit lock_queue_read(struct lock_queue *queue, int64_t timeout_ms, str
     return exit_status;
 }
 
-/* Takes `path`. All changes of a ticket can be repeated. */
+/*
+ * Sends a request that writes, renews or deletes a ticket, and returns true if it succeeds. Frees `path`. All
+ * these requests are safe to repeat.
+ */
 static bool change(const struct lock_queue *queue, struct hive_call call, char *path)
 {
     struct hive_answer answer;
@@ -154,7 +160,7 @@ void lock_queue_stay(struct lock_queue *queue, int64_t timeout_ms)
 
 void lock_queue_leave(struct lock_queue *queue, int64_t timeout_ms)
 {
-    if (queue->has_joined) /* its lease ends with it */
+    if (queue->has_joined) /* deleting the ticket also ends its lease */
         change(queue, (struct hive_call){.method = "DELETE", .timeout_ms = timeout_ms},
                hive_format("/kv/%s", queue->ticket));
     queue->has_joined = false;

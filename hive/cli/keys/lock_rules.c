@@ -1,4 +1,4 @@
-/* The last sixth of a lease is a margin after SIGKILL, and the one before it is COMMAND's time to end. */
+/* COMMAND gets SIGTERM when a third of the lease is left, and SIGKILL when a sixth is left. */
 #include "cli/keys/lock_rules.h"
 
 #include <signal.h>

@@ -17,7 +17,7 @@
 #define PART_BYTES ((size_t)256 * 1024)
 
 struct destination {
-    int attempt; /* 0: none yet */
+    int attempt; /* 0 until the task has an attempt */
     char url[2 * HIVE_ADDRESS_BYTES + HIVE_ID_BYTES + HIVE_CLUSTER_ID_BYTES], key[HIVE_TOKEN_BYTES];
 };
 
@@ -27,15 +27,15 @@ struct cli_attachment {
     pthread_t thread;
     int wake;
     atomic_bool is_ending;
-    pthread_mutex_t lock; /* for `destination` */
+    pthread_mutex_t lock; /* protects `destination` */
     struct destination destination;
 
     /* The rest belongs to the thread. */
     struct hive_http_client *client;
-    bool is_reading, has_ended, has_part; /* an empty part is the end */
+    bool is_reading, has_ended, has_part; /* an empty part signals the end of the input */
     struct hive_buffer part;
     uint64_t from;
-    int attempt; /* that has accepted input; 0: none */
+    int attempt; /* the attempt that has accepted input, or 0 */
     bool is_accepted;
 };
 
@@ -45,7 +45,7 @@ static _Noreturn void give_up(const struct cli_attachment *attachment, const cha
     _exit(CLI_NO_RESULT);
 }
 
-/* Takes what is there, without waiting for more. */
+/* Reads the standard input that is available now into the next part to send, without waiting for more. */
 static void read_part(struct cli_attachment *attachment)
 {
     struct hive_buffer *part = &attachment->part;
@@ -63,7 +63,10 @@ static void read_part(struct cli_attachment *attachment)
     attachment->has_part = part->size || attachment->has_ended;
 }
 
-/* Input can contain secrets, so it is sealed like a program. */
+/*
+ * Returns the JSON body of the next request, with the pending part of the input if there is one. Input can
+ * contain secrets, so it is encrypted with `key` unless that is empty. The caller frees the body.
+ */
 static char *build_body(const struct cli_attachment *attachment, const char *key)
 {
     struct hive_buffer body = {0}, sealed = {0};
@@ -110,6 +113,7 @@ static void send_request(struct cli_attachment *attachment, const struct destina
     }
 }
 
+/* Records that this attempt has accepted the pending part of the input, and prepares for the next part. */
 static void advance(struct cli_attachment *attachment, int attempt)
 {
     attachment->attempt = attempt;
