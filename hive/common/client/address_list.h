@@ -7,19 +7,22 @@
 #include "hive/api.h"
 #include "hive/options.h"
 
-/* Does nothing if the list has the address, or if that is not valid. */
+/* Appends an address to the list, unless the list has it already or the address is not valid. */
 void address_list_add(struct hive_strings *list, const char *address);
 void address_list_merge(struct hive_strings *list, const struct hive_strings *more);
 
-/* The number of addresses that are in both lists. */
+/* Returns the number of addresses that are in both lists. */
 size_t address_list_common(const struct hive_strings *a, const struct hive_strings *b);
 
-/* Adds the strings of the array `name` of a JSON object, if it has one. `object` may be NULL. */
+/*
+ * Adds the addresses in the array `name` of a JSON object to the list. `object` may be NULL or lack the
+ * array.
+ */
 void address_list_read(const cJSON *object, const char *name, struct hive_strings *list);
-/* Appends `,"NAME":[…]`. */
+/* Appends the list to `json` as a further field of an object: `,"NAME":[…]`. */
 void address_list_append_json(struct hive_buffer *json, const char *name, const struct hive_strings *list);
 
-/* Appends those addresses to the target that it does not have. */
+/* Appends to the target those addresses of the list that the target lacks. */
 void address_list_extend_target(const struct hive_strings *list, struct hive_target *target);
 
 #endif

@@ -15,9 +15,11 @@
 #include "httpd/http1_parts.h"
 #include "httpd/request_head.h"
 
-/* With a line of a chunked body that fills its buffer, libmicrohttpd cannot go on, but wants to run again at
- * once until the connection times out. So after this many runs without a call, each next one waits. A
- * long head needs a few dozen, since the buffer grows in small steps. */
+/*
+ * If one line of a chunked body fills its buffer, libmicrohttpd cannot go on, but wants to run again at once
+ * until the connection times out. So after IDLE_RUNS runs without a callback, each further run waits for
+ * RERUN_MS. A long head needs a few dozen runs, since the buffer grows in small steps.
+ */
 #define IDLE_RUNS 200
 #define RERUN_MS  5
 
@@ -28,8 +30,11 @@ struct newcomer {
 
 /* ---- requests ---- */
 
-/* libmicrohttpd neither answers a request whose parameters exceed its memory nor calls on_request. So
- * this is sent before it reads them. */
+/*
+ * Writes a 414 answer directly to the socket, and closes the connection. This must happen before
+ * libmicrohttpd parses the query: if the parameters exceed its memory, it neither answers nor calls
+ * on_request.
+ */
 static void refuse_target(struct hive_request *request)
 {
     char *answer =
@@ -44,6 +49,10 @@ static void refuse_target(struct hive_request *request)
     connection_close(request->connection);
 }
 
+/*
+ * Creates a request as soon as libmicrohttpd has read the request line, and refuses a target that is too
+ * long.
+ */
 static void *on_target(void *context, const char *target, struct MHD_Connection *handle)
 {
     struct hive_request *request =
@@ -55,8 +64,10 @@ static void *on_target(void *context, const char *target, struct MHD_Connection 
     return request;
 }
 
-/* Rejects a client that sends an unlimited body. libmicrohttpd accepts no answer in the middle of a body, so
- * this short one is written to the socket directly before the connection is closed. */
+/*
+ * Rejects a body that is too large with a 413, and returns MHD_NO so that the connection is closed.
+ * libmicrohttpd accepts no answer in the middle of a body, so this answer is written directly to the socket.
+ */
 static enum MHD_Result cut_off(const struct hive_request *request)
 {
     static const char problem[] =
@@ -102,6 +113,7 @@ static enum MHD_Result keep_header(void *kept, enum MHD_ValueKind kind, const ch
     return MHD_YES;
 }
 
+/* Ends a request. If a handler still has the request, its headers are copied first. */
 static void end_request(struct hive_request *request)
 {
     if (request_is_with_handler(request)) /* the headers are in libmicrohttpd's memory */
@@ -140,7 +152,10 @@ static void resume(struct connection *connection)
         MHD_resume_connection(connection->handle);
 }
 
-/* libmicrohttpd has no function for this, but finds the end of the stream in its next run. */
+/*
+ * Closes a connection by shutting down its socket. libmicrohttpd has no function to close a connection, but
+ * finds the end of the stream in its next run.
+ */
 static void shut_down(struct connection *connection)
 {
     shutdown(connection->socket, SHUT_RDWR);
@@ -163,7 +178,10 @@ static const struct protocol protocol = {
     .moved_bytes = moved_bytes,
 };
 
-/* Removes the connection with this socket from the newcomers. NULL: there is none. */
+/*
+ * Removes the connection with this socket from the list of newcomers and returns it, or NULL if the list has
+ * no such connection.
+ */
 static struct connection *take_newcomer(struct http1 *http1, int socket)
 {
     struct newcomer *newcomer;
@@ -181,7 +199,7 @@ static struct connection *take_newcomer(struct http1 *http1, int socket)
 void http1_take(struct connection *connection)
 {
     struct http1 *http1 = connection->server->http1;
-    struct sockaddr_storage address = {.ss_family = AF_UNIX}; /* with TLS, it has no TCP options */
+    struct sockaddr_storage address = {.ss_family = AF_UNIX}; /* with TLS, the socket has no TCP options */
     socklen_t bytes = connection->tls ? sizeof address.ss_family : sizeof address;
     struct newcomer *newcomer = hive_malloc(sizeof *newcomer);
     int socket = connection->socket;
@@ -190,7 +208,7 @@ void http1_take(struct connection *connection)
     connection->protocol = &protocol;
     newcomer->connection = connection;
     LIST_INSERT_HEAD(&http1->newcomers, newcomer, link);
-    /* Closes the socket if it fails. */
+    /* MHD_add_connection closes the socket if it fails. */
     if (MHD_add_connection(http1->daemon, socket, (struct sockaddr *)&address, bytes) != MHD_YES &&
         take_newcomer(http1, socket))
         connection_destroy(connection);
@@ -223,8 +241,10 @@ void http1_run(struct hive_server *server)
     http1->was_called = false;
     MHD_run(http1->daemon);
     streams_send_woken(server);
-    /* It always wants to run again at once while a connection is held. That would keep a processor busy, so
-     * then it runs again only if it has made progress. */
+    /*
+     * libmicrohttpd always wants to run again at once while a handler holds a connection. That would keep a
+     * processor busy, so in that case it runs again only if it has made progress.
+     */
     bool is_holding = server->connections.counts[CONNECTION_HANDLED] > 0;
     bool wants_to_run = (http1->was_called || !is_holding) &&
                         MHD_get_timeout(http1->daemon, &pending_ms) == MHD_YES && pending_ms == 0;
@@ -244,8 +264,10 @@ static void log_message(void *context, const char *format, va_list arguments)
     hive_log_debug("http server", LOG_S("message", message));
 }
 
-/* The target is decoded by target_init. If newer versions of the library decode it, they refuse some targets
- * themselves, and with HTML. */
+/*
+ * Leaves the percent escapes of a target as they are, because target_init decodes them. If newer versions of
+ * libmicrohttpd decode a target, they refuse some targets themselves, and with an HTML page.
+ */
 static size_t keep_escapes(void *context, struct MHD_Connection *handle, char *text)
 {
     (void)context, (void)handle;

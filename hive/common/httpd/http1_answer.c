@@ -14,19 +14,22 @@
 #include "hive/memory.h"
 #include "httpd/http1_parts.h"
 
-/* Block size of streams of known length. Others are read into the connection's own memory. */
+/* The block size for streams of known length. Other streams are read into the connection's own memory. */
 #define BLOCK_BYTES (64 * 1024)
-/* Block size of the others. It is only used for clients of HTTP/1.0. */
+/* The block size for streams of unknown length. It is only used for clients of HTTP/1.0. */
 #define SMALL_BLOCK_BYTES 128
-/* Of a parked stream in one turn. A writable socket has room for such a chunk. */
+/* How much of a parked stream is sent in one turn. A writable socket has room for a chunk of this size. */
 #define CHUNKS_AT_ONCE 8
 #define CHUNK_BYTES    2048
 
 /* ---- streams ---- */
 
-/* Ends a stream by closing the connection. If a connection is closed in this callback, libmicrohttpd 0.9.75
- * frees it only after its timeout. But it checks all connections with an individual timeout in each run, and
- * frees those that are closed. */
+/*
+ * Makes libmicrohttpd free the connection of a stream soon, and returns `result`, with which read_stream
+ * closes the connection. If a connection is closed in that callback, libmicrohttpd 0.9.75 frees it only after
+ * its timeout. But in each run it checks all connections with an individual timeout, and frees the closed
+ * ones.
+ */
 static ssize_t close_stream(const struct hive_request *request, ssize_t result)
 {
     MHD_set_connection_option(request->connection->handle, MHD_CONNECTION_OPTION_TIMEOUT, 1U);
@@ -37,7 +40,7 @@ static ssize_t close_stream(const struct hive_request *request, ssize_t result)
 static ssize_t read_stream(void *context, uint64_t position, char *data, size_t bytes)
 {
     struct hive_request *request = context;
-    /* Then the client can detect the end without the connection being closed. */
+    /* With chunks, the client can detect the end without the connection being closed. */
     bool is_chunked = stream_length(request->stream) == HIVE_STREAM_OPEN_ENDED && !request->is_old;
     request->server->http1->was_called = true;
     ssize_t count = stream_read(request->stream, data, bytes, is_chunked && position > 0);
@@ -58,7 +61,11 @@ static bool send_chunk(int socket, char *data, size_t bytes)
     return sendmsg(socket, &message, MSG_DONTWAIT | MSG_NOSIGNAL) == (ssize_t)(head_bytes + bytes + 2);
 }
 
-/* Parks the stream again, or leaves it to libmicrohttpd: its end, much data, or a slow client. */
+/*
+ * Writes the new data of a woken stream directly to the socket, and parks the stream again. Resumes the
+ * connection instead, so that libmicrohttpd takes over, if the stream ends, has much data, or has a slow
+ * client.
+ */
 void http1_serve_woken(struct connection *connection)
 {
     struct hive_stream *stream = connection->request->stream;
@@ -83,12 +90,13 @@ void http1_serve_woken(struct connection *connection)
 
 struct hive_upgrade {
     struct hive_request *request;
-    /* NULL after it was called. */
+    /* The caller's callback, or NULL after it was called. */
     hive_upgraded *upgraded;
     void *context;
     struct MHD_UpgradeResponseHandle *handle;
 };
 
+/* Passes the socket to the callback of hive_request_upgrade, once the 101 answer has been sent. */
 static void hand_over(void *context, struct MHD_Connection *handle, void *request, const char *early,
                       size_t bytes, MHD_socket socket, struct MHD_UpgradeResponseHandle *upgrade_handle)
 {
@@ -189,7 +197,10 @@ bool http1_send(struct hive_request *request)
         abort();
     }
     add_headers(request, response);
-    /* A connection with one request after the other is never idle, so it would never make room for others. */
+    /*
+     * At the limit of connections, the connection is closed after this answer. One that carries request after
+     * request is never idle, so it would never make room for others.
+     */
     const struct connections *connections = &request->server->connections;
     if (connections_count(connections) >= connections->limit && !request->upgrade &&
         !(request->is_admitted && request_is_trusted(request)))

@@ -14,7 +14,7 @@
 
 struct reading {
     struct head head;
-    /* Where the next header must begin; NULL: positions are not compared. */
+    /* The address at which the next header must begin, or NULL if positions are not compared. */
     const char *next;
 };
 
@@ -35,6 +35,7 @@ static enum MHD_Result read_header(void *context, enum MHD_ValueKind kind, const
     return reading->head.fault ? MHD_NO : MHD_YES;
 }
 
+/* Returns true if the parts of the request line are not adjacent, or the version has a wrong length. */
 static bool has_gap_in_line(const struct hive_request *request)
 {
     return request->target_text != request->method + strlen(request->method) + 1 ||
@@ -45,8 +46,11 @@ static bool has_gap_in_line(const struct hive_request *request)
 #define FIELD_BYTES       64 /* what libmicrohttpd needs for each header, cookie and parameter */
 #define ANSWER_HEAD_BYTES 2048
 
-/* The head of the answer needs the same memory as the fields of the request and a copy of its cookies. If it
- * does not fit, libmicrohttpd closes the connection, although the request has been carried out. */
+/*
+ * Returns true if the connection's memory has room for the head of an answer, beside the request's head, its
+ * fields and a copy of its cookies. Without that room, libmicrohttpd would close the connection after the
+ * request has been carried out.
+ */
 static bool has_room_for_answer(struct MHD_Connection *handle, size_t head_bytes)
 {
     const char *cookies = MHD_lookup_connection_value(handle, MHD_HEADER_KIND, MHD_HTTP_HEADER_COOKIE);

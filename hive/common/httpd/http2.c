@@ -20,20 +20,28 @@
 #define EVENTS_AT_ONCE HIVE_CONNECTIONS /* so that no new connection is overtaken by a later one */
 #define READ_BYTES     (16 * 1024)
 #define WRITE_BYTES    ((size_t)64 * 1024)
-/* The system would queue megabytes. Other answers would wait behind them, and a slow reader would seem to
- * make no progress. */
+/*
+ * The limit of unsent bytes in a socket. The kernel would otherwise queue megabytes. Other answers would wait
+ * behind them, and a slow reader would seem to make no progress.
+ */
 #define NOT_SENT_BYTES (128 * 1024)
 /* A session is not read while it has this many frames to send, and its socket is full. */
 #define QUEUED_FRAMES 256
-/* Enough to distinguish the preface from all methods of HTTP/1.1. */
+/* This many bytes are enough to distinguish the preface from all methods of HTTP/1.1. */
 #define PREFACE_BYTES 3
 /* Bodies are taken from the library at once, and limited by their budget, so the windows can be large. */
 #define STREAM_WINDOW_BYTES  HIVE_BODY_BYTES
 #define SESSION_WINDOW_BYTES (16 * HIVE_BODY_BYTES)
-/* Clients count 28 bytes more for each field than a node, and must not hold back a head that it takes. */
+/*
+ * The announced limit for the size of a head. Clients count 28 bytes more for each field than a node does,
+ * and must not hold back a head that the node would accept.
+ */
 #define HEADER_LIST_BYTES (HIVE_HEADER_BYTES + 64 * 28)
 
-/* Since 1.57. Distributions have added it to earlier versions, so their numbers do not tell. */
+/*
+ * libnghttp2 has this function since 1.57. Distributions have added it to earlier versions, so the version
+ * number does not show whether it exists.
+ */
 /* NOLINTNEXTLINE(readability-redundant-declaration) */
 __attribute__((weak)) void nghttp2_option_set_stream_reset_rate_limit(nghttp2_option *option, uint64_t burst,
                                                                       uint64_t rate);
@@ -61,7 +69,10 @@ void session_end(struct session *session)
     session_queue(session);
 }
 
-/* As many as the node takes from this client, which then queues further requests by itself. */
+/*
+ * Returns how many concurrent streams the client of this session may open. The client queues further requests
+ * by itself.
+ */
 static size_t allowed_streams(const struct session *session)
 {
     const struct hive_server *server = session->http2->server;
@@ -71,7 +82,10 @@ static size_t allowed_streams(const struct session *session)
     return places + session->exempt_count / step * step;
 }
 
-/* Repeats the window each time: without that, requests that wait in Go's client miss a higher limit. */
+/*
+ * Queues a SETTINGS frame that allows `streams` concurrent streams. The frame repeats the window size each
+ * time, because requests that wait in Go's client do not notice a higher limit otherwise.
+ */
 static void submit_settings(struct session *session, size_t streams)
 {
     const nghttp2_settings_entry settings[] = {
@@ -91,8 +105,10 @@ void session_announce(struct session *session)
     if (allowed == session->announced_streams)
         return;
     if (allowed < session->announced_streams) {
-        /* The library would refuse streams that are on their way. It also keeps each announcement until the
-         * client has acknowledged it. */
+        /*
+         * A lower limit has to wait while the session is busy, because the library would refuse streams that
+         * are on their way. The library also keeps each announcement until the client has acknowledged it.
+         */
         bool is_busy = session->stream_count > session->exempt_count;
         uint32_t acknowledged =
             nghttp2_session_get_local_settings(session->frames, NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS);
@@ -103,7 +119,7 @@ void session_announce(struct session *session)
     session_queue(session);
 }
 
-/* Frees it, but not its connection. */
+/* Frees a session and ends its requests, but leaves its connection and socket open. */
 static void release(struct session *session)
 {
     struct http2 *http2 = session->http2;
@@ -138,7 +154,10 @@ static bool receive(struct session *session)
     return session->is_lingering || nghttp2_session_mem_recv(session->frames, data, (size_t)bytes) >= 0;
 }
 
-/* Removes what the socket has taken from the buffer. */
+/*
+ * Sends as much of `buffer` as the socket takes, and removes those bytes from the buffer. Returns false if
+ * the socket has failed.
+ */
 static bool write_buffer(struct session *session, struct hive_buffer *buffer)
 {
     ssize_t bytes =
@@ -149,6 +168,7 @@ static bool write_buffer(struct session *session, struct hive_buffer *buffer)
     return bytes >= 0 || errno == EAGAIN;
 }
 
+/* Writes the session's unsent bytes, and then about WRITE_BYTES of new frames at most, to its socket. */
 static bool transmit(struct session *session)
 {
     struct hive_buffer *output = &session->http2->output;
@@ -200,6 +220,10 @@ static bool open_session(struct session *session)
     return watch(session, EPOLL_CTL_MOD, EPOLLIN | EPOLLOUT);
 }
 
+/*
+ * Peeks at the first bytes of a connection, and opens an HTTP/2 session or passes the connection to HTTP/1.1.
+ * Does nothing if too few bytes have arrived.
+ */
 static void choose_protocol(struct session *session)
 {
     struct connection *connection = session->connection;
@@ -222,6 +246,7 @@ static bool may_read(const struct session *session)
            (session->is_writable || nghttp2_session_get_outbound_queue_size(session->frames) < QUEUED_FRAMES);
 }
 
+/* If a session has nothing left to send or receive, shuts down its output and lets the client close it. */
 static void linger_if_over(struct session *session)
 {
     if (session->is_lingering || session->unsent.size || nghttp2_session_want_read(session->frames) ||
@@ -233,6 +258,7 @@ static void linger_if_over(struct session *session)
     connection_enter(session->connection, CONNECTION_REFUSED);
 }
 
+/* Gives a session one turn: serves its changed streams, reads once, and writes. May destroy the session. */
 static void step(struct session *session)
 {
     if (session->connection->phase == CONNECTION_CLOSING) {
@@ -286,7 +312,7 @@ static void on_events(uv_poll_t *poll, int status, int ready)
         if (session->frames)
             session_queue(session);
         else
-            step(session); /* it may be another node, which must not wait for all sessions */
+            step(session); /* the client may be another node, which must not wait for all sessions */
     }
 }
 

@@ -1,4 +1,4 @@
-/* Shared by http2.c (sockets) and http2_stream.c (requests). */
+/* The state and the functions that http2.c (sockets) and http2_stream.c (requests) share. */
 #ifndef HTTPD_HTTP2_PARTS_H
 #define HTTPD_HTTP2_PARTS_H
 
@@ -16,53 +16,61 @@ struct http2 {
     /* An epoll set with the sockets of all sessions, edge-triggered. */
     int sockets;
     uv_poll_t events;
-    /* All sessions, and those that have something to do, in turn. */
+    /* All sessions, and the queue of those that have something to do. */
     LIST_HEAD(, session) sessions;
     TAILQ_HEAD(, session) queue;
-    /* The memory of streams that have ended, for the next ones. */
+    /* The memory of streams that have ended, which is reused for new streams. */
     struct http2_streams spares;
     size_t spare_count;
     /* The frames of one session on their way to its socket. */
     struct hive_buffer output;
-    /* The header Date, and the second that it shows. */
+    /* The cached value of the header Date, and the Unix time that it shows. */
     char date[32];
     int64_t date_s;
 };
 
-/* One socket. */
+/* One socket of a client, with the streams on it. */
 struct session {
     struct http2 *http2;
     struct connection *connection;
-    /* NULL: the first bytes have not arrived yet. */
+    /* The session of libnghttp2, or NULL until the first bytes have arrived. */
     nghttp2_session *frames;
     LIST_ENTRY(session) link;
     TAILQ_ENTRY(session) queue_link;
-    /* All its streams, and those that were resumed or closed since its last step. */
+    /* All streams of the session, and those that were resumed or closed since its last step. */
     struct http2_streams streams, changed;
     size_t stream_count, changed_count;
-    /* The streams that the client may open. The watchers that need no place, and the token, add to them. */
+    /*
+     * The limit of streams that was last announced to the client, and the number of streams that are exempt
+     * from the server's limits (see server_places.h). Exempt streams raise the limit, and so does the token.
+     */
     size_t announced_streams, exempt_count;
     bool has_token;
     /* Frames that the socket has not taken. */
     struct hive_buffer unsent;
     bool is_queued, is_readable, is_writable, has_hangup;
-    /* GOAWAY was submitted. */
+    /* A GOAWAY was submitted. */
     bool is_ending;
-    /* All is sent. Input is dropped until the client closes, since unread bytes would cause a reset. */
+    /*
+     * All output is sent. Input is dropped until the client closes, since unread bytes would cause a reset.
+     */
     bool is_lingering;
 };
 
-/* The session gets a step in this turn or the next. */
+/* Queues the session, so that it gets a step in this turn of the loop or the next. */
 void session_queue(struct session *session);
-/* Announces another number of streams, if the client may have that now. */
+/* Sends the client a new limit of concurrent streams, if the limit has changed and can safely be sent now. */
 void session_announce(struct session *session);
-/* Lets the client finish its present streams, but begin no more. */
+/* Sends a GOAWAY, which lets the client finish its present streams, but begin no more. */
 void session_end(struct session *session);
 
 void http2_streams_set_callbacks(nghttp2_session_callbacks *callbacks);
-/* Continues or resets some of the streams in `changed`. Not within a call of libnghttp2. */
+/*
+ * Continues or resets some of the streams in the session's list `changed`. Must not be called from a callback
+ * of libnghttp2.
+ */
 void http2_streams_serve(struct session *session);
-/* Ends the requests of a session that is closed. */
+/* Destroys all streams of a session that is being closed, and ends their requests. */
 void http2_streams_drop(struct session *session);
 void http2_streams_free_spares(struct http2 *http2);
 

@@ -4,9 +4,11 @@
 
 #include "hive/server.h"
 
-/* Until this request of a client ends, neither it nor its connection counts against the server's limits. The
- * caller must know that there are descriptors for it. The streams of all such requests must have the same
- * `poll_ms`. Thread: the server's loop. */
+/*
+ * Exempts a client's request and its connection from the server's limits until the request ends. The caller
+ * must know that there are enough file descriptors. The streams of all exempt requests must have the same
+ * `poll_ms`. Thread: the server's loop.
+ */
 void request_exempt(struct hive_request *request);
 
 #endif

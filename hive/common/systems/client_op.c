@@ -1,4 +1,4 @@
-/* The end of a client's operation, which is the same for all systems. */
+/* Waits for a client's operation or cancels it, which works in the same way for all systems. */
 #include "systems/client_op.h"
 
 static void take_end(struct client_op *op)

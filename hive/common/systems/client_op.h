@@ -6,18 +6,24 @@
 #include "hive/history.h"
 #include "systems/system.h"
 
-/* The caller owns it. It must stay in place until `done` or client_op_cancel. */
+/*
+ * One operation with its result. The caller owns it, and must keep it in place until `done` is called or
+ * client_op_cancel cancels it.
+ */
 struct client_op {
     struct hive_session *session;
-    /* Not owned. The addresses are tried in this order. */
+    /* The nodes to try, in this order. Not owned. */
     const struct hive_target *target;
-    /* Needs no escaping in a URL. */
+    /* The key, which must need no escaping in a URL. */
     char key[64];
-    /* Its type and condition; the value of a put is its number. */
+    /* The type and the condition of the operation. A put writes `request.number` as its value. */
     struct hive_history_op request;
-    /* If not empty, a system that can recognize a repeated write by it repeats one of unknown outcome. */
+    /*
+     * If this key is not empty, a system that recognizes repeated writes by such a key repeats a write whose
+     * outcome is unknown.
+     */
     char idempotency_key[HIVE_IDEMPOTENCY_KEY_BYTES];
-    /* For each attempt, > 0; and how long to look for a leader, or 0 to try each address once. */
+    /* The timeout of each attempt (> 0), and how long to look for a leader (0 tries each address once). */
     int64_t attempt_ms, timeout_ms;
     /* The answer must reveal a change of the leader: by its term, or else by coming from the leader. */
     bool names_leader;
@@ -26,21 +32,24 @@ struct client_op {
 
     /* The outcome and the answer. The index is 0 if the system has none. */
     struct hive_history_op answer;
-    /* The node that has answered, or empty; and the term in which it did, or 0. */
+    /* The node that has answered (or empty), and the term in which it answered (or 0). */
     char from[HIVE_ADDRESS_BYTES];
     uint64_t term;
-    /* Why it was refused. */
+    /* The reason why the operation was refused, if it was. */
     struct hive_error refusal;
 
-    /* For the system. */
+    /* The system's own state: its pending call, and the number of failed attempts. */
     struct hive_pending_call *call;
     size_t attempts;
 };
 
-/* Carries it out, and blocks. It sets `done` and `context` itself. */
+/*
+ * Carries out the operation on the system `sys`, and blocks until it has ended. Overwrites `op->done` and
+ * `op->context`.
+ */
 void client_op_wait(const struct hive_system *sys, struct client_op *op);
 
-/* `done` is not called. A write may be applied nevertheless. */
+/* Cancels an operation, whose `done` is then not called. A write may be applied nevertheless. */
 void client_op_cancel(struct client_op *op);
 
 #endif

@@ -1,5 +1,8 @@
-/* What differs between the systems that launcher runs and hivetop shows. Each has a folder here.
- * What a system lacks is NULL or false. No function blocks: `done` is called by the session's HTTP client. */
+/*
+ * The interface to the systems that launcher runs and hivetop shows: Hive, etcd and a user's own replica.
+ * Each system has a folder here, and one struct hive_system, which is its row in the table of systems. What a
+ * system lacks is NULL or false. No function blocks: `done` is called by the session's HTTP client.
+ */
 #ifndef INTERNAL_SYSTEM_H
 #define INTERNAL_SYSTEM_H
 
@@ -40,7 +43,7 @@ enum system_program {
     SYSTEM_PROGRAM_WRAPPED, /* any command line, which runs behind launcher/replicas/node.h */
 };
 
-/* The files of a node, as its own host names them. NULL: it has none. */
+/* The paths of a node's files on its own host. A path is NULL if the node has no such file. */
 struct hive_launch_files {
     char *data, *secret, *log, *backup, *authority, *certificate, *key;
 };
@@ -53,21 +56,21 @@ struct hive_launch {
     /* The program is of the launcher's own version. */
     bool is_bundled;
     struct hive_launch_files files;
-    /* Zeroed: the system's defaults. */
+    /* The timers. A value of 0 selects the system's default. */
     struct hive_range_ms election_timeout;
     int64_t heartbeat_ms;
     const char *log_level; /* or NULL */
-    /* If the node joins a running cluster: the result of HIVE_CHANGE_ADMIT. Else NULL. */
+    /* The result of HIVE_CHANGE_ADMIT if the node joins a running cluster, or else NULL. */
     const char *admission;
     /* For SYSTEM_PROGRAM_WRAPPED: the launcher's program, --protocol, and where relative paths begin. */
     const char *launcher, *protocol, *origin;
 };
 
 enum hive_change_kind {
-    HIVE_CHANGE_ADMIT, /* as a learner without data, in place of the member that it was */
+    HIVE_CHANGE_ADMIT, /* adds a learner without data, in place of the member that it was */
     HIVE_CHANGE_PROMOTE,
     HIVE_CHANGE_REMOVE,   /* succeeds if there is no such member */
-    HIVE_CHANGE_TRANSFER, /* of the leadership; `at` must be the leader */
+    HIVE_CHANGE_TRANSFER, /* transfers the leadership; `at` must be the leader */
 };
 
 /* One attempt to change the members. It must stay in place until `done` or hive_session_forget. */
@@ -75,13 +78,16 @@ struct hive_change {
     enum hive_change_kind kind;
     /* The member that gets the request. */
     char at[HIVE_ADDRESS_BYTES];
-    /* The member that it is about. For a transfer, the address is enough. */
+    /* The member that the change is about. For a transfer, the address is enough. */
     char address[HIVE_ADDRESS_BYTES], name[HIVE_NAME_BYTES];
     int peer_port;
-    /* Or its id, as in its health: the address may be that of a tunnel. */
+    /* That member's id as in its health, or empty. The id comes first, as the address may be a tunnel's. */
     char id[HIVE_NAME_BYTES];
     int64_t timeout_ms;
-    /* `status` is as of hive_call. `text` is the reason of a failure, or the result. */
+    /*
+     * Receives the outcome. `status` is as for hive_call, and `text` is the reason of a failure or the
+     * result.
+     */
     void (*done)(void *context, enum hive_exit status, const char *text);
     void *context;
     /* Set by the system: the session, and whether the change was refused for lack of a login. */
@@ -89,20 +95,20 @@ struct hive_change {
     bool needs_login;
 };
 
-/* Fills in both members. */
+/* Sets the member that the change is about to `node`, and the member that gets the request to `at`. */
 void hive_change_address(struct hive_change *change, const struct hive_cluster_file_node *node,
                          const char *at);
 
 struct client_op;
 
 struct hive_system {
-    /* For --system, "hive"; and in sentences, "Hive". */
+    /* The system's name for --system ("hive"), and its name in sentences ("Hive"). */
     const char *name, *title;
-    /* A node that takes part in consensus: "queen". The plural adds an s. */
+    /* The word for a node that takes part in consensus: "queen". The plural adds an s. */
     const char *member;
     /* The names of members are this letter and a number. */
     char letter;
-    /* Of enum system_feature. */
+    /* A set of flags of enum system_feature. */
     unsigned features;
     /* For advice: the unit of systemd that runs a member, or NULL; and with SYSTEM_MEMBERSHIP, the command
      * that lists the members. */
@@ -110,34 +116,42 @@ struct hive_system {
 
     /* ---- clients ---- */
 
-    /* The answer to a request for the health, or its refusal, is one of this system. NULL: hivetop finds its
-     * clusters only through the launcher. */
+    /*
+     * Returns true if the answer to a health request, or its refusal, comes from this system. If the function
+     * is NULL, hivetop finds the system's clusters only through the launcher.
+     */
     bool (*recognize)(const struct hive_http_response *response);
-    /* If it takes certificates and users: the setting of its own client for "ENDPOINTS", "CACERT", "CERT",
-     * "KEY", "INSECURE_SKIP_TLS_VERIFY", "USER" or "PASSWORD"; or NULL. */
+    /*
+     * Returns what the system's own client is set to for "ENDPOINTS", "CACERT", "CERT", "KEY",
+     * "INSECURE_SKIP_TLS_VERIFY", "USER" or "PASSWORD", or NULL. Only systems with certificates and users
+     * have it.
+     */
     const char *(*credentials)(const char *setting);
-    /* NULL: the node itself answers GET /healthz. */
+    /* Requests the health of a node. It is NULL if the node itself answers GET /healthz. */
     hive_health_getter *health;
     /* Starts a get, put or delete: see systems/client_op.h. */
     void (*operate)(struct client_op *op);
-    /* If it keeps replaced values: tries to discard those before this index. */
+    /* Tries to discard the replaced values before this index. Only systems that keep such values have it. */
     void (*compact)(struct hive_session *session, const char *address, uint64_t index);
-    /* For browsing: see systems/key_call.h. */
+    /* The functions for browsing keys; see systems/key_call.h. */
     const struct key_store *keys;
 
     /* ---- the launcher ---- */
 
-    /* For SYSTEM_MEMBERSHIP. NULL: new members join by themselves, and serve /members of docs/api.md. */
+    /*
+     * Starts a change of the members, for SYSTEM_MEMBERSHIP. If the function is NULL, new members join by
+     * themselves, and serve /members of docs/api.md.
+     */
     void (*change)(struct hive_session *session, struct hive_change *change);
     /* Appends the environment of clients: NAME=VALUE, or NAME to unset it. Commas separate `addresses`. */
     void (*variables)(const struct hive_cluster_file *cluster, const char *addresses, const char *token,
                       struct words *variables);
-    /* Members do not inherit this NAME=VALUE. */
+    /* Returns true if members must not inherit this environment variable, given as NAME=VALUE. */
     bool (*withholds)(const char *variable);
     enum system_program program;
     /* What to install if there is no program of the system's name. */
     const char *package;
-    /* Of the first member; 0: as Hive. */
+    /* The default port of the first member, or 0 for the same as Hive's. */
     uint16_t port;
     /* Its default timeouts are too short for many members on one machine. */
     bool has_short_timeouts;
@@ -153,25 +167,30 @@ struct hive_system {
     bool has_peer_ports;
 };
 
-/* Ends with NULL. The first is the default. */
+/* The table of systems, which ends with NULL. The first system is the default. */
 extern const struct hive_system *const hive_systems[];
 
-/* It has all of these features. */
+/* Returns true if the system has all of these features. */
 static inline bool hive_system_has(const struct hive_system *sys, unsigned features)
 {
     return (sys->features & features) == features;
 }
 
-/* Why it cannot do what needs these features: "it has no drones". NULL: it can. */
+/*
+ * Returns why the system cannot do what needs these features, such as "it has no drones", or NULL if it has
+ * all of them.
+ */
 const char *hive_system_lack(const struct hive_system *sys, unsigned features);
 
-/* The system of this name, or NULL. */
+/* Returns the system of this name, or NULL. */
 const struct hive_system *hive_system_find(const char *name);
 
-/* The system that the cluster runs. */
+/* Returns the system that the cluster runs. */
 const struct hive_system *hive_system_of(const struct hive_cluster_file *cluster);
 
-/* A copy of a text of ours, with the system's word in place of "queen". The caller owns it. */
+/*
+ * Returns a copy of `text` with the system's word for a member in place of each "queen". The caller frees it.
+ */
 char *hive_system_reword(const struct hive_system *sys, const char *text);
 
 #endif

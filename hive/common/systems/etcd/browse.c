@@ -1,6 +1,8 @@
-/* etcd's keys for a viewer, by serializable reads. Listings are never sorted and have no values: etcd would
- * load the whole range to sort it, and cannot cut a value. Since 3.7, a key without its value also lacks its
- * lease. */
+/*
+ * Reads and changes etcd's keys for a viewer; see systems/key_call.h. Reads are serializable. Listings ask
+ * for no sorting and no values: etcd would load the whole range to sort it, and cannot cut a value short.
+ * Since etcd 3.7, a key without its value also lacks its lease.
+ */
 #include "systems/etcd/browse.h"
 
 #include <inttypes.h>
@@ -21,7 +23,10 @@ static void append_bytes(struct hive_buffer *json, const char *name, const char 
     hive_buffer_append_text(json, "\"");
 }
 
-/* A single NUL stands for no bound. */
+/*
+ * Appends the JSON fields of a serializable read of the keys from `first` up to, but not including, `end`. An
+ * empty bound is sent as a single NUL, which etcd takes as no bound.
+ */
 static void append_range(struct hive_buffer *json, const struct hive_buffer *first,
                          const struct hive_buffer *end, size_t limit, bool has_values)
 {
@@ -39,8 +44,11 @@ static void send_json(struct key_call *call, enum etcd_method method, struct hiv
     hive_buffer_finish(json);
 }
 
-/* Each client that wants a lock writes NAME/LEASE, and the oldest key holds it. Returns "NAME/" as a
- * part of the key, or nothing for other keys. If the lease is not known, the form of the key decides. */
+/*
+ * Returns the prefix "NAME/" of the entry's key if the key belongs to a lock, or else an empty buffer. The
+ * result points into the key. Each client that wants a lock writes NAME/LEASE, and the oldest key holds the
+ * lock. If the entry's lease is not known, the form of the key decides.
+ */
 static struct hive_buffer lock_name(const struct key_entry *entry)
 {
     const struct hive_buffer *key = &entry->key;
@@ -52,6 +60,7 @@ static struct hive_buffer lock_name(const struct key_entry *entry)
     return (struct hive_buffer){.data = key->data, .size = is_lock ? key->size - digits : 0};
 }
 
+/* Advances `call->progress` past the listed keys that belong to the lock `name`. */
 static void skip_lock(struct key_call *call, const struct hive_buffer *name)
 {
     for (call->progress++; call->progress < call->found.count; call->progress++) {
@@ -63,6 +72,7 @@ static void skip_lock(struct key_call *call, const struct hive_buffer *name)
 
 static void find_holders(struct key_call *call);
 
+/* Takes the reply with all keys of one lock, and marks the oldest as the holder and the others as waiting. */
 static void take_rivals(const struct etcd_reply *reply, void *context)
 {
     struct key_call *call = context;
@@ -88,7 +98,10 @@ static void take_rivals(const struct etcd_reply *reply, void *context)
     find_holders(call);
 }
 
-/* One key shows whether its folder is a lock, before all values of that folder are read. */
+/*
+ * Takes the reply with the lease of one key, and skips the key's folder if the lease shows that it is no
+ * lock. This check avoids reading all values of such a folder.
+ */
 static void take_lease(const struct etcd_reply *reply, void *context)
 {
     struct key_call *call = context;
@@ -100,6 +113,7 @@ static void take_lease(const struct etcd_reply *reply, void *context)
     find_holders(call);
 }
 
+/* Sends the next request that is needed to find the holders of the locks in a listing, or ends the call. */
 static void find_holders(struct key_call *call)
 {
     for (; call->verb == KEY_LIST && call->progress < call->found.count; call->progress++) {

@@ -1,8 +1,10 @@
-/* Chooses the way to a member, and logs in.
+/*
+ * Sends calls to a member of etcd, by gRPC or by the JSON gateway, and logs in when etcd demands it.
  *
- * With TLS, gRPC comes first, since the gateway cannot take the user from a certificate. Without TLS, the
- * gateway does, since its connections can be kept. A login adds an entry to etcd's log, so there is none
- * until etcd refuses a call, and all calls share it. */
+ * With TLS, gRPC is tried first, since the gateway cannot take the user from a certificate. Without TLS, the
+ * gateway is tried first, since its connections can be kept. A login adds an entry to etcd's log, so there is
+ * none until etcd refuses a call, and all calls share its token.
+ */
 #include "systems/etcd/client.h"
 
 #include <assert.h>
@@ -23,9 +25,9 @@ struct call {
     enum etcd_method method;
     etcd_done *done;
     bool uses_grpc, has_switched, has_token, has_waited, may_log_in;
-    /* The session's count when it was sent. */
+    /* The session's count of successful logins when the call was sent. */
     unsigned logins;
-    /* Why the first way has failed. */
+    /* Why the first transport has failed, if the call has switched between gRPC and the gateway. */
     int first_code;
     struct hive_error first_failure;
     char json[];
@@ -59,6 +61,7 @@ static void finish(struct hive_session *session)
     free(state);
 }
 
+/* Returns the session's record of this address, and creates the record if there is none. */
 static struct etcd_endpoint *endpoint_at(struct hive_session *session, const char *address)
 {
     struct etcd_endpoint **link = &((struct etcd_state *)session->state)->endpoints;
@@ -98,13 +101,19 @@ void etcd_job_destroy(struct etcd_job *job)
 
 /* ---- sending ---- */
 
-/* The URL of the request is only its path. */
+/*
+ * Sends an HTTP request to the job's endpoint, with the session's TLS settings and the job's timeout.
+ * `request.url` holds only the path.
+ */
 static void start(struct etcd_job *job, struct hive_http_request request, struct hive_foreign_request foreign,
                   hive_http_done *done)
 {
     const struct hive_credentials *access = &job->session->access;
     const char *address = job->endpoint->address;
-    /* The name also leads to ::1, where another user can listen, so it is used only if it is verified. */
+    /*
+     * The name "localhost" also leads to ::1, where another user can listen, so it is used only with verified
+     * TLS.
+     */
     bool is_named = access->names_localhost && access->uses_tls && !access->is_unverified &&
                     strstr(address, "127.0.0.1:") == address;
     char *url = is_named ? hive_format("https://localhost%s%s", strchr(address, ':'), request.url)
@@ -123,7 +132,10 @@ void etcd_job_get(struct etcd_job *job, const char *path, hive_http_done *done)
           (struct hive_foreign_request){.is_safe = true}, done);
 }
 
-/* Without verified TLS, anybody on the way may have added an address to the list of members. */
+/*
+ * Returns true if the endpoint may receive the password and the token: the user has named its address, or TLS
+ * is verified. Without verified TLS, anybody on the way may have added an address to the list of members.
+ */
 static bool is_trusted(const struct hive_credentials *access, const struct etcd_endpoint *endpoint)
 {
     for (size_t i = 0; i < access->named_count; i++)
@@ -210,6 +222,7 @@ static struct call *find_waiting(const struct etcd_state *state, unsigned login)
     return (struct call *)job;
 }
 
+/* Takes the outcome of a login, and repeats or fails the calls that wait for it. */
 static void take_login(const struct etcd_reply *reply, void *context)
 {
     struct etcd_state *state = context;
@@ -242,6 +255,7 @@ static void take_login(const struct etcd_reply *reply, void *context)
     }
 }
 
+/* Returns the endpoint to log in at: the call's own, or another trusted one if logins fail there. */
 static const struct etcd_endpoint *choose_for_login(const struct call *call)
 {
     const struct hive_session *session = call->job.session;
@@ -254,6 +268,7 @@ static const struct etcd_endpoint *choose_for_login(const struct call *call)
     return own;
 }
 
+/* Makes a call wait for a login, and starts the login unless one is under way. */
 static void wait_for_login(struct call *call)
 {
     struct hive_session *session = call->job.session;
@@ -273,7 +288,10 @@ static void wait_for_login(struct call *call)
     free(json);
 }
 
-/* These two errors have no codes of their own: etcd's client knows them by their texts, too. */
+/*
+ * Returns true if etcd has refused the call for lack of a valid token, so that a login may help. Two of the
+ * errors have no codes of their own; etcd's client recognizes them by their texts, too.
+ */
 static bool needs_login(const struct call *call, const struct etcd_reply *reply)
 {
     if (reply->code <= 0 || call->method == ETCD_AUTHENTICATE || call->has_waited)
@@ -284,7 +302,10 @@ static bool needs_login(const struct call *call, const struct etcd_reply *reply)
            strcmp(reply->message, "etcdserver: revision of auth store is old") == 0;
 }
 
-/* The call's own endpoint, or another one if any member can serve the call; or NULL. */
+/*
+ * Returns a trusted endpoint for the call: its own, or another one if any member can serve the call. Returns
+ * NULL if there is none.
+ */
 static struct etcd_endpoint *find_trusted(const struct call *call)
 {
     const struct hive_session *session = call->job.session;
@@ -298,6 +319,10 @@ static struct etcd_endpoint *find_trusted(const struct call *call)
     return other;
 }
 
+/*
+ * Repeats a refused call with the user's token, after a login if needed, or ends the call with the reason why
+ * that is not possible.
+ */
 static void repeat_as_user(struct call *call)
 {
     const struct etcd_state *state = call->job.session->state;
@@ -335,7 +360,10 @@ bool etcd_is_in_doubt(const struct etcd_reply *reply)
     return code && reply->was_sent && !is_refusal;
 }
 
-/* Returns the document that the reply points into, or NULL. */
+/*
+ * Fills in `reply` from an HTTP response. Returns the JSON document that the reply points into, which the
+ * caller deletes, or NULL.
+ */
 static cJSON *read_reply(const struct call *call, const struct hive_http_response *response,
                          struct etcd_reply *reply)
 {
@@ -361,7 +389,10 @@ static cJSON *read_reply(const struct call *call, const struct hive_http_respons
     return json;
 }
 
-/* A change is repeated only if it was certainly not made. */
+/*
+ * Returns true if a failed call may be repeated by the other transport (gRPC or the gateway). A change is
+ * repeated only if it was certainly not made.
+ */
 static bool may_switch(const struct call *call, int status, int code)
 {
     bool is_misunderstood = code == -EPROTO || code == -EIO || code == -ECONNRESET;

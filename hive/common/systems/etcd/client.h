@@ -15,35 +15,46 @@ enum {
     ETCD_UNAUTHENTICATED = 16,
 };
 
-/* Valid until the callback returns. */
+/* The result of a call. It is valid until the callback returns. */
 struct etcd_reply {
-    /* 0; a code of gRPC; or a negative errno if etcd has not answered: -EPROTO if another server has. */
+    /*
+     * 0, a status code of gRPC, or a negative errno if etcd has not answered (-EPROTO if another server has).
+     */
     int code;
-    /* Unless `code` is 0: why, and whether the member may have received the request. */
+    /* Unless `code` is 0: the reason of the failure, and whether the member may have received the request. */
     const char *message;
     bool was_sent;
-    /* It needs a login, which was not tried, or may succeed later. */
+    /* The call needs a login, which was not tried or may succeed later. */
     bool lacks_login;
-    /* If `code` is 0. See messages.h. */
+    /* The reply message if `code` is 0; see messages.h. */
     const cJSON *json;
     int64_t round_trip_us;
 };
 
-/* The call has failed, but its change may have been made. */
+/* Returns true if a call has failed, but its change may have been made nevertheless. */
 bool etcd_is_in_doubt(const struct etcd_reply *reply);
 
 typedef void etcd_done(const struct etcd_reply *reply, void *context);
 
-/* Sends the request `json`, which is copied. The session's client calls `done` once, never from here. If
- * etcd demands a user, the session logs in and repeats the request; the timeout is for each attempt. */
+/*
+ * Sends the request `json`, which is copied, to the member at `address`. The session's HTTP client calls
+ * `done` once, after this function has returned. If etcd demands a user, the session logs in and repeats the
+ * request. The timeout applies to each attempt.
+ */
 void etcd_call(struct hive_session *session, const char *address, enum etcd_method method, const char *json,
                int64_t timeout_ms, etcd_done *done, void *context);
 
-/* The same with the token that the session has, if any. A login needs a majority, and may take long. */
+/*
+ * Sends a request as etcd_call does, but never logs in; it only uses the token that the session already has.
+ * A login needs a majority, and may take long.
+ */
 void etcd_call_without_login(struct hive_session *session, const char *address, enum etcd_method method,
                              const char *json, int64_t timeout_ms, etcd_done *done, void *context);
 
-/* The state of a member, as if it had answered GET /healthz. Adds nothing to etcd's log. */
+/*
+ * Requests the state of a member, and passes it to `done` as if the member had answered GET /healthz. The
+ * requests add nothing to etcd's log.
+ */
 void etcd_health(struct hive_session *session, const char *address, int64_t timeout_ms, hive_http_done *done,
                  void *context);
 

@@ -7,7 +7,7 @@
 
 #define HEARTBEATS 10 /* in an election timeout, as with etcd's defaults */
 
-/* A member that has data ignores these. */
+/* Appends the --initial-cluster options, which name the members. A member that has data ignores them. */
 static void add_members(const struct hive_launch *launch, struct words *command)
 {
     const struct hive_cluster_file *cluster = launch->cluster;
@@ -21,7 +21,10 @@ static void add_members(const struct hive_launch *launch, struct words *command)
     hive_buffer_finish(&all);
 }
 
-/* etcd takes the shortest timeout, and waits up to twice as long. */
+/*
+ * Appends the options for the election timeout and the heartbeat, if either is set. etcd takes the shortest
+ * timeout, and waits up to twice as long.
+ */
 static void add_timers(const struct hive_launch *launch, struct words *command)
 {
     int64_t election_ms = launch->election_timeout.min_ms, heartbeat_ms = launch->heartbeat_ms;
@@ -51,7 +54,10 @@ void etcd_command(const struct hive_launch *launch, struct words *command)
                    strcmp(launch->log_level, "warning") == 0 ? "warn" : launch->log_level);
 }
 
-/* Each of these is an option, meant for another cluster. The exception lets etcd 3.4 run on ARM. */
+/*
+ * Every variable ETCD_… is an option that is meant for another cluster. The exception lets etcd 3.4 run on
+ * ARM.
+ */
 bool etcd_withholds(const char *variable)
 {
     return strstr(variable, "ETCD_") == variable && strstr(variable, "ETCD_UNSUPPORTED_ARCH=") != variable;

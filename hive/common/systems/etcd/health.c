@@ -12,14 +12,14 @@
 #include "systems/etcd/state.h"
 
 #define MEMBERS_MS 2000
-#define METRICS_MS 5000  /* 150 kB */
+#define METRICS_MS 5000  /* the answer has about 150 kB */
 #define MISSING_MS 30000 /* until a route that is off is tried again */
 #define SLACK_S    1.5   /* the reported start of a process moves when the clock is adjusted */
 
 struct probe {
     struct etcd_job job;
     hive_http_done *done;
-    /* With the failure of the status, if any. */
+    /* The answer for the caller. It holds the failure of the status request, if any. */
     struct hive_http_response response;
     bool has_tried_login;
 };
@@ -40,7 +40,10 @@ static void set_fact(struct fact *fact, const struct etcd_reply *reply)
              reply->code == ETCD_PERMISSION_DENIED ? "; name a user with the role root" : "");
 }
 
-/* Repeats a request with a login, unless that is bound to fail. */
+/*
+ * Repeats a request with a login, and returns true. Returns false if the probe has tried a login already, or
+ * if the member has no leader, so that a login is bound to fail.
+ */
 static bool repeat_with_login(struct probe *probe, enum etcd_method method, etcd_done *done)
 {
     const struct etcd_job *job = &probe->job;
@@ -54,7 +57,7 @@ static bool repeat_with_login(struct probe *probe, enum etcd_method method, etcd
     return true;
 }
 
-/* The process may be another one now. */
+/* Makes all requests to the endpoint due and forgets its start time, since it may be another process now. */
 static void expire(struct etcd_endpoint *endpoint)
 {
     endpoint->raft_due_ms = endpoint->members_due_ms = endpoint->metrics_due_ms = endpoint->measured_ms = 0;
@@ -77,6 +80,7 @@ static void set_failure(struct probe *probe, int error_number, const char *text)
     snprintf(probe->response.failure, sizeof probe->response.failure, "%s", text);
 }
 
+/* Ends a probe by passing the member's health document to the caller. */
 static void report(struct probe *probe)
 {
     char *text = etcd_report(probe->job.session, probe->job.endpoint);
@@ -87,7 +91,7 @@ static void report(struct probe *probe)
     end_probe(probe);
 }
 
-/* The rest of the line that has this start; or "". */
+/* Returns the text that follows `start` in an answer of /metrics, or "" if `start` is not found. */
 static const char *find_metric(const struct hive_http_response *response, const char *start)
 {
     const char *line =
@@ -95,15 +99,18 @@ static const char *find_metric(const struct hive_http_response *response, const 
     return line ? line + strlen(start) : "";
 }
 
-/* 0 if it is missing or absurd. */
+/* Returns the number that follows `start` in an answer of /metrics, or 0 if it is missing or absurd. */
 static double metric(const struct hive_http_response *response, const char *start)
 {
     double value = strtod(find_metric(response, start), NULL);
     return value > 0 && value < 1e13 ? value : 0;
 }
 
-/* The status has most of this, too, but it may be refused. The first time of a sync is the mean since the
- * start. */
+/*
+ * Stores the member's version, learner flag, database sizes and sync time from an answer of /metrics. The
+ * status has most of these, too, but it may be refused. The first sync time is the mean since the member's
+ * start.
+ */
 static void take_database(struct etcd_endpoint *endpoint, const struct hive_http_response *response)
 {
     const char *version = find_metric(response, "\netcd_server_version{server_version=\"");
@@ -148,7 +155,10 @@ static void request_metrics(struct probe *probe)
         report(probe);
 }
 
-/* A learner refuses to list the members. */
+/*
+ * Stores the list of members from a reply, and continues the probe with the metrics. A learner refuses to
+ * list the members.
+ */
 static void take_members(const struct etcd_reply *reply, void *context)
 {
     struct probe *probe = context;
@@ -162,7 +172,7 @@ static void take_members(const struct etcd_reply *reply, void *context)
         return;
     set_fact(&endpoint->members_fact, reply);
     if (reply->lacks_login && !endpoint->status)
-        endpoint->members_fact = endpoint->status_fact; /* it has the outcome of the login */
+        endpoint->members_fact = endpoint->status_fact; /* which has the outcome of the login */
     if (!reply->code) {
         replace(&endpoint->members, cJSON_GetObjectItem(reply->json, "members"));
         endpoint->listed_ms = hive_clock_monotonic_ms();
@@ -176,6 +186,7 @@ static void take_members(const struct etcd_reply *reply, void *context)
 
 static etcd_done take_status;
 
+/* Continues a probe after /debug/vars: requests the list of members if it is due or out of date. */
 static void request_members(struct probe *probe)
 {
     const struct etcd_job *job = &probe->job;
@@ -193,7 +204,10 @@ static void request_members(struct probe *probe)
         request_metrics(probe);
 }
 
-/* Only a restart may do that, so /metrics must show whether there was one. */
+/*
+ * Returns true if the counter `name` is lower in `now` than in `before`. Only a restart may cause that, so
+ * /metrics must show whether there was one.
+ */
 static bool went_back(const cJSON *before, const cJSON *now, const char *name)
 {
     return etcd_number(now, name) < etcd_number(before, name);
@@ -224,8 +238,10 @@ static void take_vars(struct hive_http_response *response, void *context)
     request_members(probe);
 }
 
-/* A new member is listed with the address for its peers, where it answers gRPC, too. That must not take the
- * place of its address for clients. */
+/*
+ * Returns true if `address` is where the member `id` listens for its peers. A new member is listed with that
+ * address, and answers gRPC there, too. That address must not take the place of its address for clients.
+ */
 static bool is_for_peers(const struct etcd_state *state, uint64_t id, const char *address)
 {
     for (const struct etcd_endpoint *other = state->endpoints; other; other = other->next) {

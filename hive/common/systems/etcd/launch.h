@@ -4,7 +4,7 @@
 
 #include "systems/system.h"
 
-/* With a port. */
+/* The format of a member's URL for its peers. It takes the port. */
 #define ETCD_PEER_URL "http://127.0.0.1:%d"
 
 void etcd_command(const struct hive_launch *launch, struct words *command);

@@ -1,4 +1,7 @@
-/* Changes of the members. etcd knows them by id, so each change begins with the list. */
+/*
+ * Adds, promotes and removes members of etcd, and transfers the leadership. etcd knows members by id, so each
+ * change begins by requesting the list of members.
+ */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -8,7 +11,7 @@
 #include "systems/etcd/client.h"
 #include "systems/etcd/launch.h"
 
-/* Takes ownership of `json`. */
+/* Sends one request of a change to the member `change->at`, and frees `json`. */
 static void call(struct hive_change *change, enum etcd_method method, char *json, etcd_done *done)
 {
     etcd_call(change->session, change->at, method, json, change->timeout_ms, done, change);
@@ -28,7 +31,10 @@ static void take_outcome(const struct etcd_reply *reply, void *context)
                  reply->code ? reply->message : "");
 }
 
-/* A member has no client URL before its first start. */
+/*
+ * Returns true if `member`, an entry of etcd's list, is the member that the change is about. The peer port is
+ * compared if it is known, since a member has no client URL before its first start.
+ */
 static bool is_meant(const struct hive_change *change, const cJSON *member)
 {
     char peer[64];
@@ -42,7 +48,10 @@ static bool is_meant(const struct hive_change *change, const cJSON *member)
     return false;
 }
 
-/* The admission is the value of --initial-cluster, in which only the own name matters. */
+/*
+ * Ends an admission with the value of --initial-cluster for the new member. Only the new member's own name
+ * matters in that value, so the others are named by their ids.
+ */
 static void take_added(const struct etcd_reply *reply, void *context)
 {
     struct hive_change *change = context;

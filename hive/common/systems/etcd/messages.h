@@ -25,21 +25,28 @@ enum etcd_method {
 struct etcd_field;
 
 struct etcd_route {
-    /* After "/v3/", and after "/etcdserverpb.". */
+    /* The method's paths, which follow "/v3/" for the gateway and "/etcdserverpb." for gRPC. */
     const char *gateway, *grpc;
     const struct etcd_field *request, *reply;
     bool is_read;
 };
 extern const struct etcd_route etcd_routes[ETCD_METHODS];
 
-/* Appends the message as a frame of gRPC. All of its fields must be in the table. */
+/*
+ * Encodes the message `json` and appends it to `frame` as a frame of gRPC. All fields of the message must be
+ * in the table `fields`.
+ */
 void etcd_encode(const struct etcd_field *fields, const cJSON *json, struct hive_buffer *frame);
 
-/* The reverse, without unknown fields; NULL if the frame is damaged. The caller owns the result. */
+/*
+ * Decodes a frame of gRPC into JSON, and leaves out fields that are not in the table. Returns NULL if the
+ * frame is damaged. The caller owns the result.
+ */
 cJSON *etcd_decode(const struct etcd_field *fields, const void *frame, size_t bytes);
 
-/* A field of `object`, which may be NULL. If it is missing or has another type: 0, or no bytes. */
+/* Returns the numeric or boolean field `name` of `object`, or 0 if it is missing. `object` may be NULL. */
 uint64_t etcd_number(const cJSON *object, const char *name);
+/* Decodes the base64 field `name` of `object` and appends it to `bytes`. A missing field appends no bytes. */
 void etcd_bytes(const cJSON *object, const char *name, struct hive_buffer *bytes);
 
 #endif

@@ -1,5 +1,8 @@
-/* A write is a transaction that reads the key first, so that its answer shows what it has found. etcd cannot
- * recognize a repeated write, so one that may have arrived is never sent again. */
+/*
+ * Carries out a client's get, put or delete on etcd. A write is a transaction that reads the key first, so
+ * that its answer shows what it has found. etcd cannot recognize a repeated write, so a write that may have
+ * arrived is never sent again.
+ */
 #include "systems/etcd/operate.h"
 
 #include <inttypes.h>
@@ -9,6 +12,7 @@
 
 #define COMPACT_MS 5000
 
+/* Appends `before`, then `text` as a JSON string in base64, and then `after`. */
 static void append_text(struct hive_buffer *json, const char *before, const char *text, const char *after)
 {
     hive_buffer_format(json, "%s\"", before);
@@ -16,7 +20,10 @@ static void append_text(struct hive_buffer *json, const char *before, const char
     hive_buffer_format(json, "\"%s", after);
 }
 
-/* A missing key has the revision 0, so a key exists if that comparison fails. */
+/*
+ * Appends the JSON of the transaction for a put or delete, with its condition. A missing key has the revision
+ * 0, so "if the key exists" is expressed as the failure of a comparison with 0.
+ */
 static void append_write(struct hive_buffer *json, const struct client_op *op)
 {
     const struct hive_history_op *request = &op->request;

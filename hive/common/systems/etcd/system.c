@@ -8,7 +8,7 @@
 #include "systems/etcd/launch.h"
 #include "systems/etcd/operate.h"
 
-/* etcd_health reports a refusal by etcd as -EPERM. */
+/* Returns true if a result of etcd_health comes from etcd. That includes a refusal, which is -EPERM. */
 static bool recognize(const struct hive_http_response *response)
 {
     return response->status == 200 || response->error_number == -EPERM;

@@ -1,4 +1,7 @@
-/* The outcome of a write is as exact as HTTP allows: it was done, refused, or is unknown. */
+/*
+ * Carries out a client's get, put or delete on Hive. The outcome of a write is as exact as HTTP allows: it
+ * was done, it was refused, or it is unknown.
+ */
 #include "systems/hive/operate.h"
 
 #include <inttypes.h>
