@@ -1,4 +1,4 @@
-/* Combines local files with those that a program has. */
+/* Combines local files with the files that a program already has. */
 #include "cli/tasks/copies.h"
 
 #include <errno.h>
@@ -58,8 +58,10 @@ static void set_project(cJSON *program, const struct project *project)
     cJSON_AddStringToObject(program, "project", project->id);
 }
 
-/* Gives the program a project with the listing of `loaded`, which the caller has changed. `small` is as for
- * cli_projects_keep. */
+/*
+ * Builds a new project from the listing of `loaded`, which the caller has changed, and gives it to the
+ * program. The listing is moved out of `loaded`. `recipe` and `small` are as for cli_projects_keep().
+ */
 static int rebuild(const struct cli *cli, cJSON *program, struct project *loaded, const char *recipe,
                    const cJSON *small, struct hive_error *error)
 {
@@ -108,7 +110,10 @@ const struct project_entry *cli_copies_find_loss(const struct listing *listing)
     return NULL;
 }
 
-/* The array "files" that the program would have, or NULL if they do not fit into the description. */
+/*
+ * Reads the local files that `entries` name, and returns the array "files" that the program would have with
+ * them. Returns NULL if they cannot be read or do not fit into the description.
+ */
 static cJSON *read_small_files(const cJSON *program, const char *base, const struct hive_strings *entries)
 {
     cJSON *trial = cJSON_Duplicate(program, true);
@@ -154,7 +159,11 @@ static const char *find_link(const struct listing *listing, bool (*is_wanted)(co
     return NULL;
 }
 
-/* `small` has the same files for a description, or is NULL. */
+/*
+ * Scans the sources of `request`, and adds their files to the program: to its description if nothing is lost
+ * by that, and otherwise as a project. `small` is the array "files" for the description, or NULL if the files
+ * do not fit there.
+ */
 static int add_sources(const struct cli *cli, cJSON *program, struct scan_request *request,
                        const cJSON *small, const char *recipe, size_t *culprit, struct hive_error *error)
 {

@@ -1,4 +1,7 @@
-/* hive data: its actions, and those of them that take one request: list, delete, abandon, adopt, confirm. */
+/*
+ * hive data: dispatches the actions, and implements the simple ones: list, delete, abandon, adopt and
+ * confirm. state/data.c explains the data of services.
+ */
 #include <errno.h>
 
 #include "base/drone_label.h"
@@ -41,7 +44,7 @@ static const char *drone_of(const cJSON *json)
     return drone_label(text_of(json, "drone_name"), text_of(json, "drone_hostname"), text_of(json, "drone"));
 }
 
-/* Describes the condition of a copy, with its last use unless a task has it now. */
+/* Returns the words for the condition of a copy, with the time of its last use unless a task uses it now. */
 static struct data_words describe_condition(const cJSON *entry)
 {
     int64_t used_at_ms = 0;
@@ -69,7 +72,7 @@ static int add_row(struct cli_table *table, const cJSON *json, const cJSON *entr
     cli_table_add(table, "%s%s%s%s", describe_condition(entry).text,
                   cJSON_IsTrue(hive_json_find(entry, "on_hold")) ? ", on hold" : "",
                   *heir ? ", copied for " : "", heir);
-    return result == -ENOENT ? 0 : result; /* other copies lack that field */
+    return result == -ENOENT ? 0 : result; /* only current copies have "deleting" */
 }
 
 static void append_all(cJSON *to, const cJSON *from)
@@ -129,7 +132,10 @@ static enum hive_exit print_adopted(const cJSON *json)
     return HIVE_EXIT_OK;
 }
 
-/* The name of a directory, also from a path as the list shows it. The caller frees it. */
+/*
+ * Returns the name of the data directory in `word`, which is that name or a path as 'hive data' shows it. The
+ * caller frees the name.
+ */
 static char *directory_in(const char *word)
 {
     static const char folder[] = DRONE_STORE_FOLDER "/";
@@ -161,6 +167,7 @@ static int adopt(const struct cli *cli)
     return json ? cli_print(cli, json, print_adopted) : exit_status;
 }
 
+/* Runs 'hive data delete' or 'hive data abandon'. */
 static int give_up(const struct cli *cli)
 {
     const char *name = cli->arguments.items[1];
@@ -209,7 +216,7 @@ static int confirm(const struct cli *cli)
 
 static const struct action {
     const char *name, *synopsis;
-    size_t least, most; /* words after the name */
+    size_t least, most; /* the number of arguments after the action's name */
     int (*run)(const struct cli *cli);
 } actions[] = {
     {"move", "NAME DRONE", 2, 2, cli_data_move},

@@ -66,11 +66,15 @@ static bool is_in(const struct data_record *record, const char *condition)
     return strcmp(record->condition, condition) == 0;
 }
 
+/*
+ * Fails if the copy must not be discarded: while its data is on hold or, without --force, if the copy may
+ * have files that the current one lacks.
+ */
 static enum hive_exit check(struct data_hold *hold, const struct search *search, bool is_forced)
 {
     const struct data_record *copy = &search->copy;
     enum hive_exit status = data_hold_look_up(hold);
-    bool is_ambiguous = status == HIVE_EXIT_CONFLICT; /* the copy has no identity */
+    bool is_ambiguous = status == HIVE_EXIT_CONFLICT; /* the copy does not name its owner */
     if (status && status != HIVE_EXIT_NOT_FOUND && !is_ambiguous)
         return status;
     if (hold->record.is_on_hold) {

@@ -52,7 +52,10 @@ static enum hive_exit pause_briefly(struct data_hold *hold)
     return data_hold_status(data_pause(hold->signals, POLL_MS, &hold->error));
 }
 
-/* A GET, or a POST with `body`. Any thread. */
+/*
+ * Sends a request for /data/NAME with the suffix `action` to the leader, and reads the answer into `record`.
+ * The request is a POST if there is a `body`, and otherwise a GET. Any thread may call this.
+ */
 static enum hive_exit request(const struct data_hold *hold, const char *action, const char *body,
                               struct data_record *record, struct hive_error *error)
 {
@@ -130,7 +133,10 @@ enum hive_exit data_hold_await_confirmed(struct data_hold *hold)
 
 /* ---- holding ---- */
 
-/* Like request. The leader refuses to hold the data for a drone that it has lost. */
+/*
+ * Sends a request that takes, renews or releases the hold, with the progress and the target of a move. The
+ * leader refuses to hold the data for a target drone that it has lost.
+ */
 static enum hive_exit request_hold(struct data_hold *hold, const char *body, bool is_release,
                                    struct data_record *record, struct hive_error *error)
 {
@@ -142,6 +148,7 @@ static enum hive_exit request_hold(struct data_hold *hold, const char *body, boo
     return status;
 }
 
+/* Makes the hold expire after `ttl_ms`; 0 releases it. Fails if the generation has changed. */
 static enum hive_exit set_time(struct data_hold *hold, int ttl_ms, struct hive_error *error)
 {
     char *body = hive_format("{\"ttl_ms\":%d,\"generation\":%" PRIu64 "}", ttl_ms, hold->generation);
@@ -150,7 +157,7 @@ static enum hive_exit set_time(struct data_hold *hold, int ttl_ms, struct hive_e
     return status;
 }
 
-/* The main thread can block in a file or a pipe. */
+/* Renews the hold every second. This has its own thread because the main one can block on a file or pipe. */
 static void *renew(void *context)
 {
     struct data_hold *hold = context;
@@ -205,7 +212,10 @@ static enum hive_exit explain_conflict(struct data_hold *hold, enum hive_exit st
     return status;
 }
 
-/* Renews it first: a release that is sent again after a lost answer can find the instance running. */
+/*
+ * The generation is checked by a last renewal, and not by the release itself: a release that is sent again
+ * after a lost answer can find the instance running already.
+ */
 enum hive_exit data_hold_release(struct data_hold *hold)
 {
     stop_renewing(hold);
@@ -228,7 +238,7 @@ static enum hive_exit adopt(struct data_hold *hold, const struct data_site *site
         cJSON_AddNumberToObject(json, "generation", (double)hold->generation);
     char *body = hive_json_print_and_delete(json);
     enum hive_exit status;
-    do /* without a condition, the leader must have found the directory itself */
+    do /* without a condition, retry until the leader has found the directory */
         status = request(hold, "/adopt", body, &hold->record, &hold->error);
     while (status == HIVE_EXIT_NOT_FOUND && !is_conditional && hive_clock_monotonic_ms() < end_ms &&
            !pause_briefly(hold));

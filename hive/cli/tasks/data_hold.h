@@ -1,5 +1,10 @@
-/* What move, save and restore need of the leader: where data is, that nothing runs on it, and the switch to
- * another copy. Functions that return an exit status print nothing, and set `error`. Thread: main. */
+/*
+ * The requests to the leader that move, save and restore need. They look up where data is, put it on hold,
+ * and switch it to another copy. While data is on hold, the leader stops its instance and starts no other, so
+ * that the files can be copied. state/data.c explains the terms.
+ *
+ * Functions that return an exit status print nothing, and set the hold's `error`. Thread: main.
+ */
 #ifndef CLI_TASKS_DATA_HOLD_H
 #define CLI_TASKS_DATA_HOLD_H
 
@@ -8,15 +13,15 @@
 
 #include "cli/tasks/data_link.h"
 
-/* GET /data/NAME, or one of the other copies in GET /data. */
+/* The answer to GET /data/NAME, or an entry of "copies" in the answer to GET /data. */
 struct data_record {
     char name[TRANSFER_NAME_BYTES], application[HIVE_NAME_BYTES];
     struct data_site site;
     char task[HIVE_ID_BYTES], condition[HIVE_ID_BYTES];
-    /* The full name of the heir, if this data is the original of a copy; else empty. */
+    /* The full name of the heir if this data is the original of a copy, and otherwise empty. */
     char heir[TRANSFER_NAME_BYTES];
     uint64_t generation, copy_generation;
-    /* Unix time; 0: not known. */
+    /* The Unix time of the last use, or 0 if that is unknown. */
     int64_t used_at_ms;
     bool is_busy, is_on_hold, is_stranded;
 };
@@ -26,61 +31,94 @@ struct data_hold {
     const struct cli *cli;
     int signals;
     const char *name;
-    /* Of a move: the address of its target, and whether the leader has lost that drone. Else NULL. */
+    /* In a move, the address of the target drone (otherwise NULL), and whether the leader has lost it. */
     const char *target;
     atomic_bool is_target_lost;
     /* The leader's last answer; zeros if there is no such data. */
     struct data_record record;
     struct hive_error error;
-    /* Of the switch, or 0. Until a start raises it, a program that runs has the previous copy. */
+    /*
+     * The generation that the switch has set, or 0. Until a start raises the generation, a running program
+     * still uses the previous copy.
+     */
     uint64_t switched_generation;
 
-    /* The switch only puts an original back. It is no choice between that original and its heir. */
+    /* True if the switch only puts an original back, and does not choose it over its heir. */
     bool keeps_heir;
 
-    /* While it is held: at which generation, and the thread that renews that. */
+    /* Whether the data is on hold, at which generation, and the thread that renews the hold. */
     bool is_held;
     uint64_t generation;
     pthread_t renewer;
     atomic_bool is_ending;
-    /* The copy has made progress since the last renewal, which reports that to the leader. */
+    /*
+     * True if copying has made progress since the last renewal. The next renewal reports that to the leader.
+     */
     atomic_bool has_advanced;
 };
 
-/* Blocks the signals that end the program. */
+/*
+ * Prepares `hold` for the data `name`, without sending a request. Blocks the signals that end the program, so
+ * that the hold can be released first.
+ */
 void data_hold_init(struct data_hold *hold, const struct cli *cli, const char *name);
-/* Releases the data, prints the error if there is one, and returns the exit status of the verb. */
+/*
+ * Prints the error if `status` is a failure, releases the data if it is still on hold, and returns the exit
+ * status of the verb.
+ */
 int data_hold_finish(struct data_hold *hold, enum hive_exit status);
 
-/* The exit status for a result of data_link.h. */
+/* Converts the result of a function of data_link.h to an exit status. */
 enum hive_exit data_hold_status(int result);
 
+/* Gets the leader's record of the data into `hold->record`. */
 enum hive_exit data_hold_look_up(struct data_hold *hold);
-/* The same, but it fails unless the leader sees the current copy within --timeout. */
+/*
+ * Looks the data up repeatedly until the leader sees its current copy on the drone. Fails if that does not
+ * happen within --timeout.
+ */
 enum hive_exit data_hold_await_current(struct data_hold *hold);
-/* After a switch: waits until that copy has its identity, too. Fails with HIVE_EXIT_PENDING. */
+/*
+ * Waits after a switch until the drone has marked the new copy as the current one, and the leader has seen
+ * that. Returns HIVE_EXIT_PENDING if that cannot be confirmed within --timeout.
+ */
 enum hive_exit data_hold_await_confirmed(struct data_hold *hold);
 
-/* Stops the instance, and waits for its end. Keeps `waiting` (or NULL) alive meanwhile. The hold expires if
- * this process dies. */
+/*
+ * Puts the data on hold, which stops its instance, and waits until the instance has ended. The transfer
+ * `waiting`, which may be NULL, is kept alive meanwhile. A thread renews the hold, so the hold expires if
+ * this process dies.
+ */
 enum hive_exit data_hold_take(struct data_hold *hold, struct data_link *waiting);
-/* Fails if the data may have been used since it was taken. */
+/*
+ * Ends the hold, so that the instance can start again. Fails if the data may have been used since
+ * data_hold_take().
+ */
 enum hive_exit data_hold_release(struct data_hold *hold);
 
-/* Makes the copy at `site` the current one, and waits until the leader has seen that. If the data is held,
- * it fails like data_hold_release. */
+/*
+ * Makes the copy at `site` the current one, and waits until the leader has seen it. If the data is on hold,
+ * this ends the hold, and fails if the data may have been used since data_hold_take().
+ */
 enum hive_exit data_hold_switch(struct data_hold *hold, const struct data_site *site);
-/* For a move whose record `is_stranded` after the switch: nothing has started on the new copy, so the one at
- * `source` becomes current again. Never returns HIVE_EXIT_OK. */
+/*
+ * Undoes the switch of a move whose target drone is away (`is_stranded` in the record). Nothing has started
+ * on the new copy, so the copy at `source` becomes current again. The move has failed, so this never returns
+ * HIVE_EXIT_OK.
+ */
 enum hive_exit data_hold_switch_back(struct data_hold *hold, const struct data_site *source);
-/* Waits until the instance runs, if there is one. */
+/* Waits for up to --timeout until the instance that uses the data has started, if there is one. */
 enum hive_exit data_hold_await_start(struct data_hold *hold);
 
-/* Names a new directory for the data. `mark` follows the hyphen, and random digits end it. */
+/* The number of random digits at the end of a new directory's name. */
 #define DATA_RANDOM_DIGITS 6
+/* Sets `site->directory` to a new name for a copy: the data's name, a hyphen, `mark` and random digits. */
 void data_hold_name_copy(const struct data_hold *hold, const char *mark, struct data_site *site);
 
-/* Prints the result as JSON, or else `sentence`, which it frees. `link`: the transfer, or NULL. */
+/*
+ * Prints the result of the verb: an object with --json, and otherwise `sentence`. Frees `sentence`. `link` is
+ * the transfer that was made, or NULL.
+ */
 void data_hold_report(const struct data_hold *hold, const struct data_link *link, char *sentence);
 
 #endif

@@ -34,7 +34,7 @@ static int upload(int file, const char *path, struct data_link *target, struct h
     return result ? result : data_link_commit(target, error);
 }
 
-/* Without a chosen drone, it takes the one that has the data. */
+/* Looks the data up, and sets `site` to the drone that has the data unless the user has chosen a drone. */
 static enum hive_exit choose_site(struct data_hold *hold, struct data_site *site)
 {
     enum hive_exit status = data_hold_look_up(hold);
@@ -108,8 +108,10 @@ int data_archive_restore(const struct cli *cli, const struct data_archive *archi
     return data_hold_finish(&hold, status);
 }
 
-/* Returns true if the first entry of a backup's contents.json is the original of the second. Both may be NULL.
- * A backup of 1.4.0 does not record heirs, but an heir has the higher generation. */
+/*
+ * Returns true if `entry` is the original of `other`. Both are entries of a backup's contents.json, and may
+ * be NULL. A backup of 1.4.0 does not record heirs, but an heir has the higher generation.
+ */
 static bool is_original_of(const cJSON *entry, const cJSON *other)
 {
     if (hive_json_has(entry, "copied_for") || hive_json_has(other, "copied_for"))
@@ -118,10 +120,14 @@ static bool is_original_of(const cJSON *entry, const cJSON *other)
            cJSON_GetNumberValue(hive_json_find(other, "least_generation"));
 }
 
-/* Finds the right file for a restore from a file such as BACKUP/db.1.tar. That file has the data of /db.1,
- * which may be an original that its service had left behind. If its heir is the owner that db.1 means,
- * `*path` becomes the file of that heir, and the caller frees it. Otherwise, an original is refused,
- * since the user may want either its rows or those of its heir. A full name keeps the file that was given. */
+/*
+ * Finds the right file for a restore from a file such as BACKUP/db.1.tar. That file has the data of /db.1,
+ * which may be an original that its service had left behind (see state/data.c).
+ *
+ * If db.1 now means the heir of that original, `*path` is set to the heir's file, and the caller frees it.
+ * Otherwise an original is refused, since the user may want either its files or those of its heir. With a
+ * full name, the file that was given is always used.
+ */
 static enum hive_exit choose_file(const struct cli *cli, const struct data_archive *archive, char **path)
 {
     struct data_hold data = {.cli = cli, .name = archive->name};

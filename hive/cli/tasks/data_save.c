@@ -1,4 +1,7 @@
-/* hive data save. The file gets its name once it is complete, and the data is known to have been at rest. */
+/*
+ * hive data save: writes the data of an instance to a tar file. The file gets its final name only when it is
+ * complete, and the data is known not to have been used meanwhile.
+ */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -22,15 +25,15 @@
 #define REST_BYTES  ((size_t)64 * 1024 * 1024) /* more than a connection buffers */
 
 struct output {
-    /* Or words for standard output. */
+    /* The name of the file, or the words "to standard output", for messages. */
     const char *path;
     bool may_replace;
-    /* Owned; NULL for standard output. */
+    /* The final and the temporary path of the file. Both are owned, and NULL for standard output. */
     char *target, *temporary;
     struct stat old;
     int file;
     struct data_hold *hold;
-    /* All that came after the reader of a pipe had stalled. It is written once the data is released. */
+    /* The bytes that arrived after the reader of a pipe had stalled. They are written once the hold ends. */
     struct hive_buffer rest;
 };
 
@@ -53,8 +56,11 @@ static enum hive_exit open_file(struct output *output, struct hive_error *error)
     return output->file < 0 ? data_hold_status(fail_to_write(output, -errno, error)) : HIVE_EXIT_OK;
 }
 
-/* A pipe gets no more at once than it has room for, so that a signal ends the wait for its reader. If it has
- * no room for `wait_ms` (-1: no limit), the other bytes become the rest. */
+/*
+ * Writes bytes to the output. If the output has no room for `wait_ms` (-1 for no limit), the remaining bytes
+ * are appended to `output->rest`. A pipe gets no more at once than it has room for, so that a signal can end
+ * the wait for its reader.
+ */
 static int write_or_keep(struct output *output, const char *data, size_t bytes, int wait_ms,
                          struct hive_error *error)
 {
@@ -86,6 +92,7 @@ static int write_output(void *context, const void *data, size_t bytes, struct hi
     return output->rest.size > REST_BYTES ? fail_to_write(output, -ENOBUFS, error) : 0;
 }
 
+/* Syncs the temporary file, gives it the owner and mode of the file that it replaces, and renames it. */
 static int keep_file(struct output *output, const struct data_archive *archive, struct hive_error *error)
 {
     if (save_target_is_open(output->hold->cli, output->file, archive->is_silent ? NULL : output->path))
@@ -100,7 +107,10 @@ static int keep_file(struct output *output, const struct data_archive *archive, 
     return result ? fail_to_write(output, result, error) : hive_file_sync_parent(output->target, error);
 }
 
-/* The task that uses the data, or NULL; `task` refers to it. */
+/*
+ * Fetches the task that uses the data, and returns its JSON, which the caller deletes, or NULL if that fails
+ * or there is none. `task` is filled in and points into the JSON.
+ */
 static cJSON *get_user(const struct data_hold *hold, struct hive_task *task)
 {
     struct cli cli = *hold->cli;
@@ -112,7 +122,10 @@ static cJSON *get_user(const struct data_hold *hold, struct hive_task *task)
     return json;
 }
 
-/* True if the save stops an instance that does not keep failing anyway. */
+/*
+ * Returns true if a service instance runs on the data and does not keep failing. After the save, such an
+ * instance is expected to start again.
+ */
 static bool is_working(const struct data_hold *hold)
 {
     struct hive_task task;
@@ -129,7 +142,10 @@ static int64_t start_timeout_ms(const cJSON *task)
     return cJSON_IsNumber(seconds) ? (int64_t)(seconds->valuedouble * 1000) : HIVE_CHECK_START_MS;
 }
 
-/* An instance that is on its drone has its start timeout in addition to --timeout. */
+/*
+ * Waits until the instance runs again after a save, and returns HIVE_EXIT_INCOMPLETE if it does not. An
+ * instance that is assigned to its drone gets its start timeout in addition to --timeout.
+ */
 static enum hive_exit await_restart(struct data_hold *hold)
 {
     int64_t end_ms = hive_clock_monotonic_ms() + hold->cli->timeout_ms, start_ms = 0;

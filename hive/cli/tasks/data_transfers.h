@@ -1,5 +1,7 @@
-/* hive data move, save, restore and discard. Their words are the arguments of `cli`, and they return the exit
- * status. */
+/*
+ * The actions move, save, restore and discard of 'hive data'. The functions take their arguments from `cli`,
+ * print their errors, and return the exit status.
+ */
 #ifndef CLI_TASKS_DATA_TRANSFERS_H
 #define CLI_TASKS_DATA_TRANSFERS_H
 
@@ -8,25 +10,31 @@
 int cli_data_move(const struct cli *cli);
 int cli_data_save(const struct cli *cli, bool may_replace);
 int cli_data_restore(const struct cli *cli);
-/* `directory` may be empty. */
+/* Deletes a copy that is not the current one. `directory` selects among several copies, and may be empty. */
 int cli_data_discard(const struct cli *cli, const char *directory, bool is_forced);
 
-/* A save or a restore for another verb. */
+/* The arguments and results of saving or restoring one data directory, also for other verbs. */
 struct data_archive {
-    /* Of the data, and of the file or "-". */
+    /* The name of the data, and the path of the archive or "-". */
     const char *name, *path;
-    /* It is part of a whole backup or restore, so only errors are printed. */
+    /* True if this is part of a whole backup or restore, so that only errors are printed. */
     bool is_silent;
-    /* A save sets both. A restore goes to this drone; if it is empty, to the one that has the data. */
+    /*
+     * Where the saved data was, and the size of its archive. For a restore, `site` names the destination
+     * drone, or is empty for the drone that has the data.
+     */
     struct data_site site;
     uint64_t bytes;
-    /* A save sets it: a copy of this generation or a later one has all that was saved. */
+    /* Set by a save: a copy of this generation or a later one has all that was saved. */
     uint64_t least_generation;
-    /* A save has failed because the drone of `site` has not reported a current copy. */
+    /* True if a save has failed because the drone of `site` has not reported a current copy. */
     bool is_absent;
 };
 
-/* HIVE_EXIT_INCOMPLETE: the file is saved, but the instance has not started again. */
+/*
+ * Saves the data to the archive, and stops its instance meanwhile. Returns an exit status, which is
+ * HIVE_EXIT_INCOMPLETE if the file is saved but the instance has not started again.
+ */
 int data_archive_save(const struct cli *cli, struct data_archive *archive, bool may_replace);
 int data_archive_restore(const struct cli *cli, const struct data_archive *archive);
 

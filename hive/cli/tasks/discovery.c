@@ -8,7 +8,7 @@ static const char *const formats[] = {"traefik", "prometheus", NULL};
 struct services {
     struct cli cli;
     const char *port;
-    int format; /* -1: Hive's own */
+    int format; /* an index of `formats`, or -1 for Hive's own format */
 };
 
 const struct hive_option cli_services_options[] = {
@@ -27,7 +27,10 @@ static const char *text_of(const cJSON *object, const char *name)
     return cli_or_dash(cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(object, name)));
 }
 
-/* `port` is NULL if the service has none. */
+/*
+ * Adds the cells with a port's name, published address and endpoints to the current row of a service. `port`
+ * is NULL if the service has no port.
+ */
 static void add_port(struct cli_table *table, const cJSON *service, const cJSON *port)
 {
     struct hive_buffer addresses = {0};

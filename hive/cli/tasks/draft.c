@@ -1,4 +1,4 @@
-/* The same values always give the same JSON, also in later releases: any difference would be an update. */
+/* The same values must always give the same JSON, also in later releases: any difference is an update. */
 #include "cli/tasks/draft.h"
 
 #include <errno.h>
@@ -162,7 +162,7 @@ static int add_assignment(struct draft *draft, const struct field *field, const 
     return result;
 }
 
-/* The services of an application often share an env file, so each warning is printed only once. */
+/* Prints a warning unless it was printed before. The services of an application often share an env file. */
 static void warn(const char *message)
 {
     static struct hive_strings printed;
@@ -204,7 +204,10 @@ static int set_flag(struct draft *draft, const struct field *field, const char *
     return is_set ? put(parent_of(draft, field), field->name, cJSON_CreateTrue()) : 0;
 }
 
-/* A wrong choice stays as it is: the check of the whole program lists the right ones. */
+/*
+ * Sets a field of text or choices, and refuses an empty text. An unknown choice is stored as it is, since the
+ * check of the whole program reports it with the valid choices.
+ */
 static int set_text(struct draft *draft, const struct field *field, const char *text,
                     struct hive_error *error)
 {

@@ -27,7 +27,10 @@ const struct hive_option cli_exec_options[] = {
     {0},
 };
 
-/* 0: it cannot take a command. One that is not ready can, to find out why. */
+/*
+ * Returns how suitable the task is for running a command in it: higher is better, and 0 means that it cannot
+ * take one. A task that is not ready can, so that the user can find out why it is not.
+ */
 static int rank_of(const struct hive_task *task)
 {
     if (!task->has_started || task->is_stopping || task->is_unreachable || !*task->drone_name)
@@ -35,7 +38,10 @@ static int rank_of(const struct hive_task *task)
     return 1 + 4 * hive_task_is(task, "running") + 2 * !task->is_unhealthy + !task->is_superseded;
 }
 
-/* Replaces the id of a service or schedule by that of its best instance or run, the oldest among equals. */
+/*
+ * Replaces the id of a service or schedule by that of its best instance or run, the oldest among equals.
+ * Fails with a message if no program runs.
+ */
 static enum hive_exit choose(const struct cli *cli, char id[HIVE_ID_BYTES])
 {
     enum hive_exit result;
@@ -57,7 +63,10 @@ static enum hive_exit choose(const struct cli *cli, char id[HIVE_ID_BYTES])
     return result;
 }
 
-/* If the drone does not answer, it is the first one with commands: the session reports the failure. */
+/*
+ * Returns the protocol version of the task's drone. If the drone does not answer, returns the first version
+ * that has commands, so that the session goes ahead and reports the failure.
+ */
 static int find_protocol(const struct hive_task *task, const char *key, int64_t timeout_ms)
 {
     struct hive_http_response response;

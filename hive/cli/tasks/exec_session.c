@@ -1,5 +1,8 @@
-/* Three requests can be under way: for output, with input, and one for all else. Each is repeated until the
- * drone reports it as served. Nothing blocks, so signals and a slow reader do not delay the others. */
+/*
+ * Three requests can be under way, each on its own channel: one reads output, one writes input, and one is
+ * for control (the start, signals and the window size). Each is repeated until the drone reports it as
+ * served. Nothing blocks, so a slow reader of the output delays neither input nor signals.
+ */
 #include "cli/tasks/exec_session.h"
 
 #include <errno.h>
@@ -26,28 +29,31 @@ enum { CONTROL, INPUT, OUTPUT, CHANNELS };
 
 struct channel {
     struct session *session;
-    char *body; /* NULL: it is free */
+    char *body; /* the pending request, or NULL if the channel is free */
     bool is_sent;
     int pause_ms;
-    int64_t part, due_ms, failing_ms; /* failing_ms 0: the last request was answered */
+    int64_t part, due_ms, failing_ms; /* failing_ms: when failures began, or 0 after an answer */
 };
 
 struct session {
     const struct exec_target *target;
     struct hive_http_client *client;
     struct channel channels[CHANNELS];
-    /* By descriptor: what is not printed yet. */
+    /* The output that is not printed yet, indexed by file descriptor. */
     struct hive_buffer outputs[STDERR_FILENO + 1];
     bool has_started, is_reading, is_cut_short;
     int signals, unsent_signal, passed_signal, fatal_signal;
-    int64_t control_ms;  /* when the next such request is due */
-    int64_t exit_status; /* -1: not known */
+    int64_t control_ms;  /* when the next control request is due */
+    int64_t exit_status; /* -1 until the command has ended */
     struct hive_error failure;
 };
 
 /* ---- requests ---- */
 
-/* Takes the document. Commands and input can contain secrets, so they are sealed like a program. */
+/*
+ * Returns a request body with `json` encrypted by the drone's key, since commands and input can contain
+ * secrets. Deletes `json`. The caller frees the body.
+ */
 static char *seal(const struct session *session, cJSON *json)
 {
     struct hive_buffer body = {0};
@@ -143,7 +149,7 @@ static bool has_output(const struct session *session)
     return session->outputs[STDOUT_FILENO].size || session->outputs[STDERR_FILENO].size;
 }
 
-/* Returns how long nothing more is due. */
+/* Starts all requests that are due. Returns the milliseconds after which to call this function again. */
 static int send_requests(struct session *session)
 {
     struct channel *control = &session->channels[CONTROL], *output = &session->channels[OUTPUT];
@@ -168,7 +174,7 @@ static int send_requests(struct session *session)
     return (int)wait_ms;
 }
 
-/* If this fails, the drone hangs up by itself later. */
+/* Asks the drone to send SIGHUP to the command. If the request fails, the drone does so by itself later. */
 static void hang_up(const struct session *session)
 {
     struct hive_http_response response;
@@ -198,7 +204,7 @@ static void read_input(struct session *session)
     if (!wants_input(session) || (has_input && !is_ready(STDIN_FILENO, POLLIN)))
         return;
     ssize_t bytes = has_input ? read(STDIN_FILENO, data, sizeof data) : 0;
-    if (bytes < 0 && errno != EBADF) { /* that is an empty input, as under nohup */
+    if (bytes < 0 && errno != EBADF) { /* EBADF counts as empty input, as under nohup */
         if (errno != EAGAIN)
             hive_error_set(&session->failure, 0, "cannot read the input: %s", strerror(errno));
         return;
@@ -227,7 +233,10 @@ static void print_output(struct session *session, int descriptor)
         hive_buffer_consume(output, done);
 }
 
-/* The first Ctrl-C without a terminal is for the command. All other signals end the session. */
+/*
+ * Handles the pending signals. The first SIGINT is passed on to the command once that has started, and
+ * SIGWINCH makes the new window size be sent. All other signals end the session.
+ */
 static void take_signals(struct session *session)
 {
     struct signalfd_siginfo info;
@@ -261,7 +270,10 @@ static void exchange(struct session *session)
     }
 }
 
-/* All keys go to the command's terminal, also Ctrl-C. */
+/*
+ * Runs the session with the local terminal in raw mode, so that all keys, also Ctrl-C, go to the command's
+ * terminal. Restores `modes` afterwards.
+ */
 static void exchange_in_raw_mode(struct session *session, const struct termios *modes)
 {
     struct termios raw = *modes;

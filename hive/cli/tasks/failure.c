@@ -1,4 +1,7 @@
-/* The output only adds to an error that was printed already, so reading it is brief, and cannot fail. */
+/*
+ * The output only adds to an error that was printed already, so it is read with a short timeout, and a
+ * failure to read it is ignored.
+ */
 #include "cli/tasks/failure.h"
 
 #include <sys/param.h>

@@ -9,7 +9,7 @@
 #include "hive/file.h"
 #include "hive/memory.h"
 
-/* Text stays readable, unless its escapes need more room than base64. */
+/* Adds "content" to the JSON of a file: as text if it is UTF-8 and not longer that way, or else as base64. */
 static void add_content(cJSON *file, const struct hive_buffer *content)
 {
     struct hive_buffer text = {0}, base64 = {0};
@@ -25,7 +25,7 @@ static void add_content(cJSON *file, const struct hive_buffer *content)
     hive_buffer_finish(&base64);
 }
 
-/* Rotates the array once, and drops an older file with that path. */
+/* Inserts `file` into an array that is sorted by path, in place of any file with the same path. */
 static void insert_sorted(cJSON *files, cJSON *file)
 {
     const char *path = hive_task_file_path(file);

@@ -11,11 +11,14 @@
  * negative errno. */
 int cli_files_add(cJSON *spec, const char *base, const char *entry, struct hive_error *error);
 
-/* Reads such an entry. Returns 0 or -EINVAL. The caller finishes `source` in both cases. */
+/*
+ * Parses an entry SOURCE[:PATH], as cli_files_add() takes it, into `source`. Returns 0 or -EINVAL. The caller
+ * finishes `source` in both cases.
+ */
 int cli_files_parse(const char *base, const char *entry, struct scan_source *source,
                     struct hive_error *error);
 
-/* Without empty parts and ".". A leading slash stays. Owned by the caller. */
+/* Returns a copy of the path without empty and "." components. A leading slash stays. The caller frees it. */
 char *cli_files_normalize(const char *path);
 
 #endif

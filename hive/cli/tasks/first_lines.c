@@ -9,10 +9,13 @@
 /* How pip and uv begin a script if the path of the interpreter is long or has a blank. */
 #define INDIRECTION "#!/bin/sh\n'''exec' "
 
-/* For the path of each script, that of its interpreter; both in the project. */
+/* Maps the path of each script to the path of its interpreter. Both are paths in the project. */
 static cJSON *scripts;
 
-/* The interpreter that the script names, which is a part of `head`; or "". */
+/*
+ * Returns the path of the interpreter that the beginning of a script names, or "" if it names none. The path
+ * is cut out of `head` in place.
+ */
 static const char *find_interpreter(char *head)
 {
     if (strncmp(head, "#!", 2) != 0)

@@ -8,24 +8,24 @@
 #include "hive/clock.h"
 #include "hive/memory.h"
 
-#define RETRY_MS 2000 /* after a drone has failed, so that the others are read meanwhile */
+#define RETRY_MS 2000 /* the pause for a drone that has failed, while the others are read */
 
 struct source {
     struct source *next;
     struct reader reader;
     struct reader_label label;
-    int64_t retry_ms; /* monotonic */
+    int64_t retry_ms; /* the monotonic time before which this source is not read again */
     bool is_done, is_listed;
 };
 
 struct merge {
     const struct cli *cli;
     const char *id;
-    const char *last_run; /* of a schedule: it is shown even if it has ended */
+    const char *last_run; /* a schedule's last run, which is shown even if it has ended */
     bool follow, has_failed;
     int64_t lines;
-    bool skips_ended;            /* in the first round: they were replaced before */
-    bool is_active, has_printed; /* in this round */
+    bool skips_ended;            /* set in the first round, to skip instances that were replaced earlier */
+    bool is_active, has_printed; /* what this round has found and done */
     struct source *sources;
 };
 
@@ -59,7 +59,11 @@ static void drop_unlisted(struct merge *merge)
     }
 }
 
-/* A listing has neither the cluster, which `service` has, nor the earlier attempts. */
+/*
+ * Prints the new output of one instance, and returns what reader_print() returns. `task` comes from a list,
+ * which lacks the cluster's id and earlier attempts. So the id is taken from `service`, and the whole task is
+ * fetched after a restart.
+ */
 static int print_source(const struct merge *merge, struct source *source, struct hive_task task,
                         const cJSON *service)
 {

@@ -1,4 +1,4 @@
-/* The request that the options of hive run and hive update describe. */
+/* Builds the request that the options of hive run and hive update describe. */
 #include "cli/tasks/program.h"
 
 #include <errno.h>
@@ -11,6 +11,7 @@
 
 #define REFUSE(...) hive_error_set(error, -EINVAL, __VA_ARGS__)
 
+/* Returns the texts that the command line gives for the field with this name. */
 static const struct hive_strings *given(const struct run *run, const char *name)
 {
     return &run->values[field_find(name) - field_table].texts;
@@ -52,13 +53,16 @@ static int set_given(const struct run *run, struct draft *draft, struct hive_err
 
 /* ---- what an update drops ---- */
 
-/* True if the text is NAME or NAME=VALUE. `name` may be NULL. */
+/* Returns true if `text` is `name`, or begins with `name` and "=". Returns false if `name` is NULL. */
 static bool is_about(const char *text, const char *name)
 {
     return name && strcspn(text, "=") == strlen(name) && strncmp(text, name, strlen(name)) == 0;
 }
 
-/* `text` is OPTION or OPTION=ITEM. The program has no option, and goes by its key. */
+/*
+ * Applies one --unset to the draft: `text` is OPTION to remove a field, or OPTION=ITEM to remove one of its
+ * items. The program has no option, so it is named by its key.
+ */
 static int unset(const struct run *run, struct draft *draft, const char *text, struct hive_error *error)
 {
     text += strspn(text, "-");
@@ -80,6 +84,7 @@ static int unset(const struct run *run, struct draft *draft, const char *text, s
     return REFUSE("--unset takes an option of 'hive run', such as memory or env=NAME, not '%s'", text);
 }
 
+/* Removes from the draft all fields with this trait that the command line does not give. */
 static void drop_kept(const struct run *run, struct draft *draft, enum field_trait trait)
 {
     for (const struct field *field = field_table; field->name; field++)
@@ -87,7 +92,10 @@ static void drop_kept(const struct run *run, struct draft *draft, enum field_tra
             draft_clear(draft, field);
 }
 
-/* What is given replaces the kept fields that cannot stand beside it. */
+/*
+ * Removes the fields that an update would keep, but that conflict with given fields or are left without a
+ * health check.
+ */
 static void drop_replaced(const struct run *run, struct draft *draft)
 {
     if (fields_count(draft->program, FIELD_IS_ROOT) > 1)
@@ -100,7 +108,7 @@ static void drop_replaced(const struct run *run, struct draft *draft)
         draft_clear(draft, field_find("check_port"));
 }
 
-/* True if one of the texts is NAME or NAME=VALUE. */
+/* Returns true if one of the texts is `name`, or begins with `name` and "=". */
 static bool mentions(const struct hive_strings *texts, const char *name)
 {
     for (size_t i = 0; i < texts->count; i++)
@@ -115,7 +123,10 @@ static bool is_kept(const struct run *run, const cJSON *old, const cJSON *variab
            !mentions(given(run, "env"), variable->string);
 }
 
-/* PORT_NAME is either a port or a variable. The one that is given replaces the one that was kept. */
+/*
+ * Resolves conflicts between a port NAME and a variable PORT_NAME, where the one that is given replaces the
+ * one that an update has kept. Then adds the ports that the command and the variables refer to.
+ */
 static int settle_ports(const struct run *run, struct draft *draft, const cJSON *old,
                         struct hive_error *error)
 {
@@ -140,14 +151,17 @@ static int settle_ports(const struct run *run, struct draft *draft, const cJSON 
 
 /* ---- combinations ---- */
 
-/* "A=1 make" is for shells, but "./a=1" is a program. */
+/* Returns true if the word looks like a shell's assignment, such as "A=1". "./a=1" is a program. */
 static bool is_variable(const char *word)
 {
     return word[strcspn(word, "/=")] == '=';
 }
 
-/* The option of which the program is probably another value; or NULL. An update needs no program, so any word
- * can be such a value. Otherwise, it must look like one. */
+/*
+ * Detects a second value of an option that was taken for the program, as in "--env A=1 B=2". Returns the name
+ * of the option, or NULL. An update needs no program, so there any word can be such a value. Otherwise, the
+ * word must look like one.
+ */
 static const char *find_unrepeated_option(const struct hive_strings *words, bool is_update)
 {
     const struct hive_option *option = hive_options_list_before_program();
@@ -277,7 +291,10 @@ char *cli_program_build_body(const struct run *run, const cJSON *service)
     return NULL;
 }
 
-/* With `counts_defaults`, also --tty=no and --restart never. */
+/*
+ * Returns true if the command line gives or unsets any field. A default value, as in --tty=no or --restart
+ * never, counts only with `counts_defaults`.
+ */
 static bool has_fields(const struct run *run, bool counts_defaults)
 {
     for (const struct field *field = field_table; field->name; field++) {

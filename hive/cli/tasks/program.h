@@ -5,9 +5,9 @@
 #include "cli/cli.h"
 #include "description/fields.h"
 
-/* What was given for a field. */
+/* The value that the command line gives for one field. */
 struct run_value {
-    union { /* for the parser */
+    union { /* written by the option parser */
         signed char flag;
         int choice;
         int64_t number;
@@ -24,22 +24,30 @@ struct run {
     struct run_value values[FIELDS_MAX]; /* in the order of field_table */
 };
 
-/* cli_parse for hive run and hive update. In any case, release with cli_program_finish. */
+/*
+ * Parses the command line of hive run or hive update into `run`, and returns as cli_parse() does. The caller
+ * calls cli_program_finish() in any case.
+ */
 bool cli_program_parse(struct run *run, const struct hive_command *command, int argc, char **argv,
                        int *exit_status);
 
-/* Returns the body of the request, or NULL with a message. An update changes the program of `service`, which
- * is NULL otherwise. */
+/*
+ * Returns the JSON body of the request that the options describe, or NULL after printing an error. For an
+ * update, `service` is the task whose program is changed; otherwise it is NULL. The caller frees the body.
+ */
 char *cli_program_build_body(const struct run *run, const cJSON *service);
 
-/* As cli_program_build_body, from --file. */
+/* Returns the JSON body of the request from --file, or NULL after printing an error. The caller frees it. */
 char *cli_program_read_body(const struct run *run);
 
-/* An option that describes the task, or its program. */
+/* Returns true if the command line has a program, or any option that describes the task. */
 bool cli_program_has_description(const struct run *run);
 
-/* Encrypts the program, which can contain secrets: somebody else may listen at the address of a queen that
- * has died. Takes the body of a request, and returns the new one, which the caller owns. */
+/*
+ * Encrypts the program in the body of a request with the cluster's token, if there is one. The program can
+ * contain secrets, and somebody else may listen at the address of a queen that has died. Takes ownership of
+ * `body`, and returns the body to send, which the caller frees.
+ */
 char *cli_program_seal(const struct cli *cli, char *body);
 
 void cli_program_finish(struct run *run);

@@ -5,7 +5,7 @@
 #include "cli/tasks/wait.h"
 #include "hive/memory.h"
 
-/* The parser leaves the value of a missing option as it is. */
+/* The initial value of each option, which the parser leaves as it is if the option is missing. */
 #define NOT_GIVEN (-1)
 
 static const struct hive_option of_run[] = {
@@ -71,8 +71,10 @@ static bool is_list(const struct field *field)
     return type_of(field) == HIVE_OPTION_LIST || type_of(field) == HIVE_OPTION_TEXTS;
 }
 
-/* An update keeps what is not given, so the default in parentheses at the end of the help does not apply. The
- * text lasts as long as the process. */
+/*
+ * Returns the help text of a field's option for hive update. An update keeps what is not given, so a default
+ * in parentheses at the end is cut off. The text lasts as long as the process.
+ */
 static const char *update_help_of(const struct field *field)
 {
     if (field->update_help)
@@ -100,12 +102,16 @@ static struct hive_option option_of(const struct field *field, bool is_update)
         .choices = field->choices,
         .completion = field->completion,
     };
-    if (option.type == HIVE_OPTION_INT && option.min == 0) /* for none, the option is left out */
+    /* instead of giving 0, the user omits the option */
+    if (option.type == HIVE_OPTION_INT && option.min == 0)
         option.min = 1;
     return option;
 }
 
-/* The fields come before the options that all verbs have. */
+/*
+ * Fills a verb's table of options: first its own options, then those of the fields, and last the options that
+ * all verbs have.
+ */
 static void fill(struct hive_option *options, const struct hive_option *own, bool is_update)
 {
     while (own->offset >= sizeof(struct cli))
@@ -117,14 +123,20 @@ static void fill(struct hive_option *options, const struct hive_option *own, boo
         *options++ = *own++;
 }
 
-/* The table of verbs refers to the options, also for help and completion. */
+/*
+ * Fills the options of hive run and hive update before main() begins, since the table of verbs refers to
+ * them, also for help and completion.
+ */
 __attribute__((constructor)) static void fill_options(void)
 {
     fill(cli_run_options, of_run, false);
     fill(cli_update_options, of_update, true);
 }
 
-/* Owned by the caller; NULL if the option was not given, or is a list. */
+/*
+ * Returns the parsed value of a field's option as text, which the caller frees. Returns NULL if the option
+ * was not given, or is a list.
+ */
 static char *text_of(const struct field *field, const struct run_value *value)
 {
     switch (type_of(field)) {
@@ -148,7 +160,7 @@ bool cli_program_parse(struct run *run, const struct hive_command *command, int 
 {
     for (size_t i = 0; field_table[i].name; i++)
         if (type_of(&field_table[i]) != HIVE_OPTION_STRING)
-            run->values[i].number = NOT_GIVEN; /* and thus the shorter members */
+            run->values[i].number = NOT_GIVEN; /* also sets the union's shorter members */
     if (!cli_parse(&run->cli, command, argc, argv, exit_status))
         return false;
     for (size_t i = 0; field_table[i].name; i++) {

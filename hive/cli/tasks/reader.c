@@ -45,7 +45,10 @@ static void write_labelled(const struct reader *reader, const struct hive_buffer
     }
 }
 
-/* Prints the output before `reader->from`. */
+/*
+ * Prints `output`, which ends at offset `reader->from`: as JSON, with labels or unchanged. If the reader has
+ * a `copy`, the output is appended to that instead.
+ */
 static void write_output(const struct cli *cli, const struct reader *reader, const struct hive_buffer *output)
 {
     bool had_failed = ferror(stdout);
@@ -70,7 +73,10 @@ static void write_output(const struct cli *cli, const struct reader *reader, con
         cli_fail(HIVE_EXIT_FAILED, "cannot write to standard output: %s", strerror(errno));
 }
 
-/* Parts can end within a character. Returns the size of its beginning, unless there is nothing else. */
+/*
+ * Returns the size of an incomplete UTF-8 character at the end of the output. Returns 0 if there is none, or
+ * if the output consists of nothing else.
+ */
 static size_t unfinished_bytes(const struct hive_buffer *output)
 {
     size_t bytes = 1;
@@ -81,6 +87,7 @@ static size_t unfinished_bytes(const struct hive_buffer *output)
     return whole > bytes ? bytes : 0;
 }
 
+/* Appends output to `reader->held`, and drops all but the last `reader->lines` lines there. */
 static void hold_output(struct reader *reader, const struct hive_buffer *output)
 {
     struct hive_buffer *held = &reader->held;
@@ -92,7 +99,9 @@ static void hold_output(struct reader *reader, const struct hive_buffer *output)
     hive_buffer_consume(held, start);
 }
 
-/* Everything that was there at first was read. */
+/*
+ * Prints the last lines that hold_output() has collected, and makes the reader print later output directly.
+ */
 static void print_held(const struct cli *cli, struct reader *reader)
 {
     if (reader->lines >= 0)
@@ -101,8 +110,10 @@ static void print_held(const struct cli *cli, struct reader *reader)
     hive_buffer_finish(&reader->held);
 }
 
-/* The drone has not reported a start of this attempt, or has refused it. A short program can end without such
- * a report, so the state counts, too. */
+/*
+ * Returns true if the task's program has not started: the drone has not reported a start of this attempt, or
+ * has refused it. A short program can end without such a report, so the state counts, too.
+ */
 static bool has_not_started(const struct hive_task *task)
 {
     return !task->started_at_ms &&
@@ -162,14 +173,15 @@ static void request_part(const struct cli *cli, const struct hive_task *task, co
     free(url);
 }
 
-/* Moves the reader behind the part, and prints or holds its output. Returns how many bytes that were. */
+/* Advances the reader past a part, and prints or holds the part's output. Returns the size of that output. */
 static size_t take_part(const struct cli *cli, struct reader *reader, struct reader_part *part)
 {
     if (!reader->has_begun || (reader->label && reader->from >= reader->end))
         reader->end = (uint64_t)part->end;
     reader->has_begun = true;
     reader->errors_end = (uint64_t)part->errors_end;
-    size_t unfinished = cli->json ? unfinished_bytes(&part->output) : 0; /* it comes again, with its rest */
+    /* fetched again with the next part */
+    size_t unfinished = cli->json ? unfinished_bytes(&part->output) : 0;
     part->output.size -= unfinished;
     reader->from = (uint64_t)part->next - unfinished;
     if (reader->lines < 0)
@@ -181,7 +193,7 @@ static size_t take_part(const struct cli *cli, struct reader *reader, struct rea
     return part->output.size;
 }
 
-/* Prints a part of the output, and returns how many bytes that were, or a negative errno. */
+/* Fetches and prints the next part of the output. Returns its size in bytes, or a negative errno. */
 static int64_t print_part(const struct cli *cli, const struct hive_task *task, struct reader *reader)
 {
     struct reader_part part = {0};
@@ -190,7 +202,7 @@ static int64_t print_part(const struct cli *cli, const struct hive_task *task, s
     if (outcome == READER_FAILED && !reader->has_failed && !reader->copy)
         cli_fail(HIVE_EXIT_FAILED, "cannot read the output of %s from %s: %s%s", task->id, reader->drone,
                  part.error.message, reader->is_once ? "" : "; trying again");
-    if (outcome == READER_AFTER_GAP && reader->lines < 0) /* else only the end is wanted */
+    if (outcome == READER_AFTER_GAP && reader->lines < 0) /* otherwise only the last lines are wanted */
         cli_fail(HIVE_EXIT_FAILED, "%" PRIu64 " bytes are missing here: the drone has dropped them",
                  (uint64_t)part.from - reader->from);
     reader->has_failed = outcome == READER_FAILED;
@@ -202,7 +214,10 @@ static int64_t print_part(const struct cli *cli, const struct hive_task *task, s
     return ferror(stdout) ? -EPIPE : (int64_t)bytes;
 }
 
-/* Prints the standard error that the last part of the output has reported. Returns like print_part. */
+/*
+ * Prints the program's separate standard error, up to the size that the drone has last reported. `lines` is
+ * as in struct reader. Returns the number of bytes, or a negative errno.
+ */
 static int64_t print_errors(const struct cli *cli, const struct hive_task *task, struct reader *reader,
                             int64_t lines)
 {
@@ -258,15 +273,18 @@ bool reader_find_attempt(const cJSON *json, struct reader *reader)
     return has_run || !*reader->drone;
 }
 
-/* Prints the rest of the attempt at which `last` is, and those that have begun and ended since, for example
- * while standard output was blocked. Returns false if a part of their output is missing. */
+/*
+ * Prints the rest of the attempt that the reader `last` was reading, and the attempts that have begun and
+ * ended since, for example while standard output was blocked. Returns false if a part of their output is
+ * missing.
+ */
 static bool print_earlier_attempts(const struct cli *cli, const struct hive_task *task, const cJSON *json,
                                    const struct reader *last)
 {
     struct hive_task ended = *task;
     int missing = 0;
     bool is_whole = true;
-    ended.started_at_ms = 0; /* this and the state are those of the last attempt */
+    ended.started_at_ms = 0; /* this time and the state describe only the last attempt */
     for (int attempt = last->attempt ? last->attempt : 1; attempt < task->attempt; attempt++) {
         struct reader reader = {.attempt = attempt, .is_once = true, .lines = -1, .label = last->label};
         reader_take_cluster(&reader, json);
@@ -313,7 +331,7 @@ int reader_print(const struct cli *cli, const struct hive_task *task, const cJSO
         return -ENOENT;
     }
     if (task->attempt != reader->attempt) {
-        if (reader->attempt || reader->wants_status) /* else it begins with the last attempt */
+        if (reader->attempt || reader->wants_status) /* otherwise only the last attempt is read */
             reader->has_gap |= !print_earlier_attempts(cli, task, json, reader);
         *reader = (struct reader){.attempt = task->attempt,
                                   .has_gap = reader->has_gap,

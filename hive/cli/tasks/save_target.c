@@ -8,12 +8,15 @@
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct watch {
-    const char *path; /* NULL: nothing is watched */
+    const char *path; /* NULL while nothing is watched */
     struct data_hold *hold;
     int64_t waited_s, limit_s;
 } watched;
 
-/* The lock keeps the main thread from continuing. The release comes first, as the message may hang, too. */
+/*
+ * Releases the watched hold, reports the stall and exits. The caller holds the lock, which keeps the main
+ * thread from continuing. The release comes first, as printing the message may hang, too.
+ */
 static void give_up(void)
 {
     if (watched.hold)
@@ -26,7 +29,10 @@ static void give_up(void)
     _exit(HIVE_EXIT_FAILED);
 }
 
-/* It counts its pauses, so the time in which the process was suspended does not count. */
+/*
+ * Runs the watchdog thread, which ends the program when a watched operation exceeds its limit. It counts its
+ * own sleeps of a second, so time in which the process was suspended does not count.
+ */
 static void *keep_watch(void *unused)
 {
     sigset_t all;

@@ -12,8 +12,10 @@
 
 /* ---- update ---- */
 
-/* Sends a change of a service, and prints the answer with --json if `is_printed`. Returns the HTTP
- * status. */
+/*
+ * Posts `body` to the path /tasks/ID with the suffix `change`, and returns the HTTP status. Sets `*result`,
+ * and `*revision` unless that is NULL. With --json, the answer is printed if `is_printed` is set.
+ */
 static int change_service(const struct cli *cli, const char *id, const char *change, const char *body,
                           bool is_printed, int *revision, enum hive_exit *result)
 {
@@ -60,7 +62,7 @@ int cli_update(const struct hive_command *command, int argc, char **argv)
         result = HIVE_EXIT_USAGE;
     cJSON_Delete(service);
     struct hive_error error;
-    int64_t replicas = 0; /* of a --file */
+    int64_t replicas = 0; /* set only by a --file */
     update = body ? hive_json_parse_object(body, strlen(body), NULL) : NULL;
     if (hive_json_int(update, "replicas", 1, HIVE_REPLICAS, &replicas, &error) == -EINVAL)
         result = cli_fail(HIVE_EXIT_USAGE, "%s", error.message);
@@ -129,7 +131,7 @@ const struct hive_option cli_restart_options[] = {
 
 struct changed_task {
     char id[HIVE_ID_BYTES]; /* the task to wait for */
-    /* The task before a restart, as its wait may begin much later; owned, or NULL. */
+    /* The task as it was before a restart, since the wait may begin much later. Owned, and may be NULL. */
     cJSON *before;
     int replicas, revision;
 };
@@ -169,8 +171,10 @@ static void keep_first_failure(enum hive_exit *failure, cJSON **problem, enum hi
     *problem = cli_swap_problem(NULL);
 }
 
-/* Changes all tasks that were named, also after one that has ended already, for example. It waits only after
- * that, so that their grace periods overlap. */
+/*
+ * Stops or restarts all tasks that were named, and continues if that fails for one of them. With --wait, it
+ * waits only after all requests, so that the grace periods of the tasks overlap.
+ */
 static int change_tasks(struct change *change)
 {
     struct cli *cli = &change->cli;

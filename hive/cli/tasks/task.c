@@ -75,10 +75,14 @@ int cli_task_running_instances(const cJSON *json, const char *service, bool must
     return running;
 }
 
-/* How well an entry of the list fits a name that several tasks have. Texts come last: users without the token
- * can submit them, and must not hide a program. A service and its instances share one name: it means the
- * service, unless a program is wanted. Then, a task that has not ended is preferred, and of these, a
- * service. The same holds for a schedule and its runs. */
+/*
+ * Returns how well a task fits a name that several tasks have; higher is better. The criteria, in order:
+ *
+ * - Tasks that print a text come last. Users without the token can submit them, and must not hide a program.
+ * - A service and its instances share one name, which means the service unless `is_program` is set. The same
+ *   holds for a schedule and its runs.
+ * - A task that has not ended is preferred, and among these a service or schedule.
+ */
 static int rank_of(const struct hive_task *task, bool is_program)
 {
     bool is_parent = task->is_service || task->is_schedule, is_child = task->is_instance || task->is_run;
@@ -86,7 +90,10 @@ static int rank_of(const struct hive_task *task, bool is_program)
            (hive_task_is_finished(task) ? 0 : 1 + is_parent);
 }
 
-/* Each instance of a service has its own output: the user should know that there is more than this one. */
+/*
+ * Prints a note if the chosen task is one of several instances of a service, since each instance has its own
+ * output.
+ */
 static void report_siblings(const cJSON *entries, const cJSON *chosen, const char *name)
 {
     const cJSON *entry;
@@ -102,7 +109,7 @@ static void report_siblings(const cJSON *entries, const cJSON *chosen, const cha
                  instance.id, count, name);
 }
 
-/* Fails if services or schedules of two applications have the name now. */
+/* Fails with a message if unfinished services or schedules of two applications have this name. */
 static enum hive_exit check_unique(const cJSON *entries, const char *name)
 {
     const cJSON *entry;
@@ -147,7 +154,7 @@ static enum hive_exit find_by_name(const struct cli *cli, const char *name, bool
     return exit_status;
 }
 
-/* Replaces the id of a schedule by that of its last run. */
+/* If `id` is that of a schedule, replaces it by the id of its last run. Fails if there was no run yet. */
 static enum hive_exit find_run(const struct cli *cli, const char *word, char id[HIVE_ID_BYTES])
 {
     struct hive_task task;
@@ -195,7 +202,10 @@ bool cli_task_has_instances(const struct cli *cli, const struct hive_task *servi
     return is_found;
 }
 
-/* Requests the task once. Returns true if there is nothing more to wait for. */
+/*
+ * Requests the task once, and stores the answer in `*json`. Returns true if there is nothing more to wait
+ * for, because the task and its instances have ended or the request has failed.
+ */
 static bool poll_task(const struct cli *cli, const char *path, cJSON **json, enum hive_exit *exit_status)
 {
     struct hive_task task;

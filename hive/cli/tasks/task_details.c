@@ -24,7 +24,7 @@ static void print_time(const char *name, int64_t unix_ms, int64_t now_ms)
     char text[HIVE_CLOCK_TEXT_BYTES] = "", age[32] = "", line[HIVE_CLOCK_TEXT_BYTES + 48] = "";
     if (unix_ms) {
         hive_clock_format(unix_ms, text);
-        char *fraction = strchr(text, '.'); /* it is derived from an age, so it differs between requests */
+        char *fraction = strchr(text, '.'); /* dropped, since it differs between requests */
         if (fraction)
             memcpy(fraction, "Z", 2);
         bool is_ahead = unix_ms > now_ms;
@@ -34,7 +34,7 @@ static void print_time(const char *name, int64_t unix_ms, int64_t now_ms)
     print_line(name, line);
 }
 
-/* "exit code 3", "ended by signal 9 (KILL)", or nothing. */
+/* Writes how a program has ended to `text`: "exit code 3", "ended by signal 9 (KILL)", or "" if unknown. */
 static void format_exit(int exit_code, int signal_number, char text[64])
 {
     const char *name = signal_number > 0 && signal_number < NSIG ? sigabbrev_np(signal_number) : NULL;
@@ -62,7 +62,7 @@ static int add_event(struct cli_table *table, const cJSON *json, const cJSON *en
     return 0;
 }
 
-/* What has become of each attempt. */
+/* Prints the table of the task's events, which shows what has become of each attempt. */
 static enum hive_exit print_events(const cJSON *json)
 {
     const cJSON *events = cJSON_GetObjectItemCaseSensitive(json, "events");
@@ -269,8 +269,10 @@ static enum hive_exit print_instances(const cJSON *json)
                           cJSON_GetObjectItemCaseSensitive(json, "tasks"), add_instance);
 }
 
-/* Replaces the detail of instances that do not run yet by the reason. To find it takes a request, but all
- * that are in the same state have the same one. */
+/*
+ * Replaces the detail of the service's instances that do not run yet by what they wait for. Finding that
+ * reason takes a request, so it is done once for all instances in the same state, which have the same reason.
+ */
 static void explain_waiting(const struct cli *cli, cJSON *json, const char *service)
 {
     static const char *const waiting[] = {"pending", "assigned"};
@@ -295,7 +297,7 @@ static void explain_waiting(const struct cli *cli, cJSON *json, const char *serv
     }
 }
 
-/* How the instances of a service are. `replicas` is -1 if it was stopped. */
+/* Fetches and prints the table of a service's instances. `replicas` is -1 if the service has ended. */
 static enum hive_exit list_instances(const struct cli *cli, const char *service, int replicas)
 {
     enum hive_exit exit_status;
@@ -351,7 +353,7 @@ static enum hive_exit print_runs(const cJSON *json)
     return result;
 }
 
-/* Of all schedules that have had this name. */
+/* Fetches and prints the latest runs of all schedules that have had this name. */
 static enum hive_exit list_runs(const struct cli *cli, const char *name)
 {
     enum hive_exit result;
