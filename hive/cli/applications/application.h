@@ -7,34 +7,39 @@
 
 #define APPLICATION_FILE    "hive.yaml"
 #define APPLICATION_ENTRIES 256
-/* Has the application's name in each of its programs. A task and its owner are thus recorded in one write. */
+/*
+ * The variable that holds the application's name in each of its programs. A task and its owner are thus
+ * recorded in one write.
+ */
 #define APPLICATION_VARIABLE "HIVE_APPLICATION"
 
 /* A service or a job. */
 struct application_entry {
     const char *name;
-    const cJSON *node; /* in the tree */
+    const cJSON *node; /* the entry's mapping in the application's `tree` */
     bool is_service;
-    cJSON *request; /* for POST /submit_task; NULL before application_translate */
+    cJSON *request; /* the body for POST /submit_task; NULL before application_translate() */
     struct port_origins port_origins;
 };
 
 struct application {
     const char *file, *name;
-    char *directory; /* of the files that it names */
+    char *directory; /* the base of relative paths in the file */
     cJSON *tree;
-    /* Each comes after those that it depends on. */
+    /* The services and jobs, each after those that it depends on. */
     struct application_entry entries[APPLICATION_ENTRIES];
     size_t count;
 };
 
-/* All that return an int return 0, or a negative errno with file, line and cause. */
+/* The functions that read or check the file return 0, or a negative errno with file, line and cause. */
 
-/* Reads the names and their order. `path` is not copied; "-" is standard input. The caller finishes
- * `application` in any case. */
+/*
+ * Parses the application file, and finds its name and its entries, which are sorted by their dependencies.
+ * `path` is not copied; "-" is standard input. The caller finishes `application` in any case.
+ */
 int application_read(struct application *application, const char *path, struct hive_error *error);
 
-/* Makes the request of each entry, and reads the files that it names. */
+/* Builds and checks the request of each entry, and reads the local files that the entry names. */
 int application_translate(struct application *application, struct hive_error *error);
 
 void application_finish(struct application *application);
@@ -42,19 +47,25 @@ void application_finish(struct application *application);
 const struct application_entry *application_find(const struct application *application, const char *name);
 bool application_depends_on(const struct application_entry *entry, const char *name);
 
-/* Puts file, line and key of the node before the message, and returns -EINVAL. */
+/* Puts the file, line and key of `node` before the message in `error`, and returns -EINVAL. */
 int application_locate(const struct application *application, const cJSON *node, struct hive_error *error);
 
-/* Sets the message for a key that Hive does not have, and returns -EINVAL. `nearest` may be NULL. */
+/*
+ * Sets the error message for a key that Hive does not have, and returns -EINVAL. `nearest` is a similar key
+ * to suggest, or NULL.
+ */
 int application_refuse_key(const char *key, const char *nearest, struct hive_error *error);
 
-/* The key for a field of a request; or the field, if it has no key of its own. */
+/*
+ * Returns the key that sets this field of a request in an application file, or the field's name if it has no
+ * key of its own.
+ */
 const char *application_key_of(const char *field);
 
-/* "exec" or "container" of a request or a task; or NULL. */
+/* Returns the member "exec" or "container" of a request or a task, or NULL if it has neither. */
 const cJSON *application_program(const cJSON *task);
 
-/* The number of ports that a request or a task publishes; 0 for NULL. */
+/* Returns the number of ports that a request or a task publishes, or 0 for NULL. */
 int application_count_ports(const cJSON *task);
 
 /* True if two requests or tasks publish the same port. Either may be NULL. */
@@ -68,21 +79,31 @@ void application_compare(const cJSON *task, const cJSON *request, cJSON *lines);
 
 bool application_has_data(const struct application_entry *entry);
 
-/* The answer to GET /data, in which data that the application would take over counts as its own. Without an
- * application, the name is empty. Owned by the caller. */
+/*
+ * Fetches the answer to GET /data, in which data that `application` would inherit counts as its own. For a
+ * task without an application, pass an empty name. The caller deletes the result, which is NULL on failure.
+ */
 cJSON *application_list_data(const struct cli *cli, const char *application, enum hive_exit *result);
 
-/* Prints of which of these `directories` the task of the request gets a copy. If it starts empty instead, or
- * belongs to no application, this names the other data of its name, which the user may have meant. */
+/*
+ * Prints a note for each of these `directories` of which the request's task will get a copy. If the task
+ * starts with empty data instead, or belongs to no application, the note names other data of the same name,
+ * which the user may have meant.
+ */
 void application_report_inheritance(const char *application, const cJSON *request, const cJSON *directories);
 
-/* The log index at which the entry's newest data began empty, by the `directories` of GET /data. 0: it has
- * none, or only older or adopted data; APPLICATION_DATA_TO_COME: a part does not exist yet. */
+/*
+ * Returns the log index at which the newest of the entry's data directories was created empty, according to
+ * the `directories` of GET /data. Returns 0 if the entry has no data, or only data without such an index, as
+ * adopted data is. Returns APPLICATION_DATA_TO_COME if a directory does not exist yet.
+ */
 int64_t application_data_index(const struct application *application, const struct application_entry *entry,
                                const cJSON *directories);
 
-/* The condition of a job's data, such as "missing" or "unknown", or NULL if the job can run. The text
- * belongs to `directories`. */
+/*
+ * Returns the condition of a job's data if that keeps the job from running, such as "missing" or "unknown".
+ * Returns NULL if the job can run. The text belongs to `directories`.
+ */
 const char *application_data_fault(const struct application *application, const struct application_entry *job,
                                    const cJSON *directories);
 

@@ -13,7 +13,7 @@ static const char *sign_of(const cJSON *old, const cJSON *wanted)
     return !old ? "+" : !wanted ? "-" : "~";
 }
 
-/* One of the two values may be NULL. */
+/* Appends to `lines` the difference between two values of the member `name`. One of them may be NULL. */
 typedef void describe(const char *name, const cJSON *old, const cJSON *wanted, cJSON *lines);
 
 static void compare_objects(const cJSON *old, const cJSON *wanted, describe *add, cJSON *lines)

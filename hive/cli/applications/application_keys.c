@@ -16,7 +16,7 @@
 #include "options/words.h"
 
 #define REFUSE(...) hive_error_set(reader->error, -EINVAL, __VA_ARGS__)
-#define CHECK       "check." /* the only key that has others below it */
+#define CHECK       "check." /* the prefix of the only key that has others below it */
 
 struct reader {
     const struct application *application;
@@ -93,7 +93,10 @@ static int read_command(struct reader *reader, const struct field *field, const 
     return read_list(reader, field, node);
 }
 
-/* As in Compose, a variable without a value has the one of this process. */
+/*
+ * Sets a variable of the program to `written`. If that is NULL, the variable gets the value that it has in
+ * this process, as in Compose.
+ */
 static int set_variable(struct reader *reader, const char *name, const char *written)
 {
     const char *value = written ? written : getenv(name);
@@ -102,7 +105,7 @@ static int set_variable(struct reader *reader, const char *name, const char *wri
     if (written && refuse_substitution(reader, written))
         return -EINVAL;
     int result = draft_set_item(&reader->draft, field_find("env"), name, value, reader->error);
-    if (!written) /* it may be a password */
+    if (!written) /* a value from the environment may be a password */
         env_file_set_ports(reader->draft.references, name, env_file_ports_in_quotes(value));
     return result;
 }
@@ -211,7 +214,10 @@ static bool is_of_check(const struct field *field)
     return field->key && strncmp(field->key, CHECK, strlen(CHECK)) == 0;
 }
 
-/* The key that leads to the field in an entry, or in its check; or NULL. */
+/*
+ * Returns the key under which the field is written in an entry or, with `is_in_check`, in the entry's
+ * "check". Returns NULL if the field has no key there.
+ */
 static const char *key_of(const struct field *field, bool is_in_check)
 {
     if (is_in_check)
@@ -322,7 +328,10 @@ static int read_keys(struct reader *reader)
     return check_program(reader, mapping);
 }
 
-/* Adds the ports of the entry to `*total`. A service without instances is not created. */
+/*
+ * Adds the number of ports that the entry publishes to `*total`, and fails if that exceeds the limit. A
+ * service without instances is not created, so its ports do not count.
+ */
 static int count_ports(struct reader *reader, int *total)
 {
     const cJSON *request = reader->entry->request;

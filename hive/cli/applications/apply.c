@@ -35,12 +35,12 @@ static const struct {
 /* What is to be done for the entry with the same index. */
 struct step {
     enum action action;
-    cJSON *task, *differences; /* `task` is NULL for CREATE */
+    cJSON *task, *differences; /* `task` is the existing task, or NULL for CREATE */
     char id[HIVE_ID_BYTES];
     int revision;
     bool is_ready;
-    bool has_ended; /* for hive down: its task, and all that depend on it */
-    /* Of the newest data that it has or depends on, also through others; see application_data_index. */
+    bool has_ended; /* for hive down: the task and all that depend on it have ended */
+    /* The newest application_data_index() of the entry and of all that it depends on, also indirectly. */
     int64_t data_index;
 };
 
@@ -53,7 +53,7 @@ struct apply {
     struct step steps[APPLICATION_ENTRIES];
     cJSON *others;  /* the unfinished tasks of the application that no step has */
     cJSON *foreign; /* the listed tasks outside the application that publish ports */
-    int ports;      /* that the cluster publishes, after the steps that were checked */
+    int ports;      /* the ports that the cluster will publish after the steps checked so far */
     struct apply_run run;
     bool has_met_successor;
     cJSON *report;
@@ -86,14 +86,17 @@ const struct hive_option cli_down_options[] = {
 
 /* ---- the plan ---- */
 
-/* Instances and runs belong to their service or schedule. */
+/*
+ * Returns true if a listed task could be the task of an entry: it has a name, and is neither a text, nor an
+ * instance of a service, nor a run of a schedule.
+ */
 static bool is_independent(const cJSON *listed)
 {
     struct hive_task task = hive_task_of(listed);
     return *task.name && strcmp(task.kind, "text") != 0 && !task.is_instance && !task.is_run;
 }
 
-/* Of a task or a request. */
+/* Returns true if a task or a request is a job that runs once, and not a service or schedule. */
 static bool runs_once(const cJSON *task)
 {
     return !hive_json_has(task, "replicas") && !hive_json_has(task, "schedule");
@@ -105,7 +108,10 @@ static bool wants_no_instances(const struct application_entry *entry)
     return entry->is_service && hive_json_find(entry->request, "replicas")->valueint == 0;
 }
 
-/* `*task` is the whole document if the listed task belongs to the application, and NULL otherwise. */
+/*
+ * Fetches the whole document of a listed task into `*task`, which the caller deletes. Sets `*task` to NULL if
+ * the task does not belong to the application.
+ */
 static enum hive_exit get_own(const struct apply *apply, const cJSON *listed, cJSON **task)
 {
     struct hive_task fields;
@@ -122,6 +128,10 @@ static enum hive_exit get_own(const struct apply *apply, const cJSON *listed, cJ
     return result;
 }
 
+/*
+ * Sorts the cluster's unfinished tasks into the steps, `others` and `foreign`, and counts their published
+ * ports. Fails if a service or schedule without an application has the name of an entry.
+ */
 static enum hive_exit find_unfinished(struct apply *apply)
 {
     enum hive_exit result;
@@ -169,7 +179,7 @@ static enum hive_exit find_newest(const struct apply *apply, const char *name, c
     return result;
 }
 
-/* `*task` is the last run of the job if that has succeeded. */
+/* Sets `*task` to the newest task of the job `name` if that has succeeded, and otherwise to NULL. */
 static enum hive_exit find_success(const struct apply *apply, const char *name, cJSON **task)
 {
     enum hive_exit result = find_newest(apply, name, task);
@@ -180,7 +190,10 @@ static enum hive_exit find_success(const struct apply *apply, const char *name, 
     return result;
 }
 
-/* Releases have read $PORT_NAME in the same file differently. */
+/*
+ * Changes the entry's request so that $PORT_NAME in its variables keeps the meaning that it has in the
+ * program `stored`. Earlier releases have read the same file differently; see released_forms.h.
+ */
 static void keep_meaning_of_ports(const cJSON *stored, const struct application_entry *entry)
 {
     struct draft draft = {.program = cli_projects_program_of(entry->request)};
@@ -197,6 +210,7 @@ static void keep_meaning_of_ports(const cJSON *stored, const struct application_
     }
 }
 
+/* Compares an entry with its existing task, and sets the action and the differences of its step. */
 static enum hive_exit plan(const struct apply *apply, const struct application_entry *entry,
                            struct step *step)
 {
@@ -232,7 +246,10 @@ static enum hive_exit plan(const struct apply *apply, const struct application_e
     return result;
 }
 
-/* A job's success does not count for data that is newer than the job, or if its own data is gone. */
+/*
+ * Plans to run a job that has succeeded again if it depends on data that is newer than the job, or if its own
+ * data is gone. Also sets the step's `data_index`.
+ */
 static enum hive_exit plan_for_data(struct apply *apply, size_t index)
 {
     const struct application_entry *entries = apply->application.entries, *entry = &entries[index];
@@ -255,7 +272,10 @@ static enum hive_exit plan_for_data(struct apply *apply, size_t index)
     return result;
 }
 
-/* A port can pass from one service of the application to another if it is free in time. */
+/*
+ * Fails if entry `index` needs a published port that another task of the application does not free in time. A
+ * port can pass to the entry from a task that is pruned, or that is changed in an earlier step.
+ */
 static enum hive_exit check_ports(const struct apply *apply, size_t index)
 {
     const struct application_entry *entries = apply->application.entries, *entry = &entries[index];
@@ -281,8 +301,11 @@ static bool follows_job(const struct apply *apply, size_t index)
     return false;
 }
 
-/* The leader would refuse these ports only at this step, after the earlier ones. A job among those may free
- * them, so then only a dry run refuses. */
+/*
+ * Fails if entry `index` needs a port that a task outside the application publishes, or exceeds the cluster's
+ * limit of ports. The leader would refuse that only after the earlier steps were made. A job among those
+ * steps may free the ports, so after such a job only a dry run fails.
+ */
 static enum hive_exit check_ports_of_cluster(struct apply *apply, size_t index)
 {
     const struct application_entry *entry = &apply->application.entries[index];
@@ -372,8 +395,10 @@ static bool is_late(const struct apply *apply)
     return apply->wait.deadline_ms && hive_clock_monotonic_ms() >= apply->wait.deadline_ms;
 }
 
-/* Waits until no later run is at work on this service or job, unless this run was stuck. Returns CONFLICT,
- * without a message, if such a run has then taken it over. */
+/*
+ * Waits until no later run is at work on this service or job, unless this run was stuck. Returns
+ * HIVE_EXIT_CONFLICT, without a message, if such a run has then taken it over.
+ */
 static enum hive_exit await_successor(struct apply *apply, const char *name)
 {
     const cJSON *successor;
@@ -395,8 +420,10 @@ static enum hive_exit await_successor(struct apply *apply, const char *name)
     return result;
 }
 
-/* Gets the right to make one change of this service or job: a later run makes its plan only after that change.
- * Returns CONFLICT, without a message, if a later run has taken it over. */
+/*
+ * Gets the right to make one change of this service or job: a later run makes its plan only after that
+ * change. Returns HIVE_EXIT_CONFLICT, without a message, if a later run has taken it over.
+ */
 static enum hive_exit claim(struct apply *apply, const char *name)
 {
     enum hive_exit result;
@@ -408,9 +435,11 @@ static enum hive_exit claim(struct apply *apply, const char *name)
     return result;
 }
 
-/* Leaves an entry to the later run that has taken it over, and makes the step refer to the task that the entry
- * has now. It fails if this run was stuck, if the later run has failed, or if that run has undone the change
- * which this one `has_changed`. */
+/*
+ * Leaves an entry to the later run that has taken it over, and makes the step refer to the task that the
+ * entry has now. Fails if this run was stuck, if the later run has failed, or if this run `has_changed` the
+ * entry and the later run has undone that.
+ */
 static enum hive_exit give_way(struct apply *apply, const char *name, struct step *step, bool has_changed)
 {
     cJSON *present = NULL;
@@ -587,7 +616,11 @@ static enum hive_exit await_data(const struct apply *apply, const struct applica
     return result;
 }
 
-/* Neither a schedule nor an unchanged job is started, so waiting does not reveal that its data is lost. */
+/*
+ * Waits for the condition of the data of the jobs that this run has not started, and fails if any is
+ * unusable. Neither a schedule nor an unchanged job is started, so nothing else reveals that its data is
+ * lost.
+ */
 static enum hive_exit check_data_of_jobs(const struct apply *apply)
 {
     enum hive_exit result = HIVE_EXIT_OK;
@@ -628,7 +661,10 @@ static void report(struct apply *apply, const char *name, const struct step *ste
     hive_buffer_finish(&text);
 }
 
-/* Posts to /tasks/ID/CHANGE, or without `change`, submits. Frees `body`, which may be NULL. */
+/*
+ * Posts `body` to /tasks/ID with the suffix `change`, or submits it as a new task if `change` is NULL.
+ * Records the resulting id and revision in the step. Frees `body`, which may be NULL.
+ */
 static enum hive_exit post(struct apply *apply, struct step *step, const char *change, char *body)
 {
     enum hive_exit result;
@@ -677,7 +713,7 @@ static enum hive_exit change(struct apply *apply, const struct application_entry
     bool keeps_instances = is_update && replicas &&
                            cJSON_Compare(application_program(step->task), application_program(request), true);
     enum hive_exit result = step->action == REPLACE ? stop(apply, entry->name, step) : HIVE_EXIT_OK;
-    if (!result && !keeps_instances) /* they may have been freed during a long wait */
+    if (!result && !keeps_instances) /* the cluster may have freed the files during a long wait */
         result = send_files(apply, entry, step);
     if (!result)
         result = claim(apply, entry->name);
@@ -689,6 +725,7 @@ static enum hive_exit change(struct apply *apply, const struct application_entry
     return result;
 }
 
+/* Stops or leaves a task that has no step, as `action` says, and reports that. */
 static enum hive_exit drop(struct apply *apply, const cJSON *task, enum action action)
 {
     struct step step = {.action = action};
@@ -702,7 +739,10 @@ static enum hive_exit drop(struct apply *apply, const cJSON *task, enum action a
     return result;
 }
 
-/* The newest first, since it may depend on older ones. */
+/*
+ * Stops or leaves the application's tasks that have no step, as `action` says. The newest comes first, since
+ * it may depend on older ones.
+ */
 static enum hive_exit drop_others(struct apply *apply, enum action action)
 {
     enum hive_exit result = HIVE_EXIT_OK;
@@ -711,7 +751,10 @@ static enum hive_exit drop_others(struct apply *apply, enum action action)
     return result;
 }
 
-/* A service that was renamed cannot run beside its successor. */
+/*
+ * Stops the tasks that are no longer in the file and publish a port that the entry needs. For example, a
+ * service that was renamed cannot run beside its successor.
+ */
 static enum hive_exit free_ports(struct apply *apply, const struct application_entry *entry)
 {
     enum hive_exit result = HIVE_EXIT_OK;
@@ -750,7 +793,10 @@ static enum hive_exit take_step(struct apply *apply, size_t index)
     return result;
 }
 
-/* A failed job counts as a shortfall of the cluster until it is stopped. With `is_down`, none is wanted. */
+/*
+ * Stops the application's jobs in this `state` ("failed" or "lost") that are no longer in the file, or all of
+ * them with `is_down`. Until it is stopped, such a job counts as a shortfall (see scheduler/shortfall.h).
+ */
 static enum hive_exit dismiss_jobs(struct apply *apply, const char *state, bool is_down)
 {
     enum hive_exit result;
@@ -856,7 +902,7 @@ static enum hive_exit bring_up(struct apply *apply)
     return result;
 }
 
-/* Dependents come later in the order. */
+/* Returns true if an entry that depends on entry `index` has not ended yet. */
 static bool has_dependents_left(const struct apply *apply, size_t index)
 {
     const struct application_entry *entries = apply->application.entries;
@@ -866,7 +912,7 @@ static bool has_dependents_left(const struct apply *apply, size_t index)
     return false;
 }
 
-/* Stops all that nothing depends on any more. */
+/* Begins to stop each entry whose dependents have all ended, without waiting for the entry's own end. */
 static enum hive_exit stop_unneeded(struct apply *apply)
 {
     enum hive_exit result = HIVE_EXIT_OK;
@@ -883,7 +929,10 @@ static enum hive_exit stop_unneeded(struct apply *apply)
     return result;
 }
 
-/* One listing serves all entries. If it fails, or the time is up, the usual wait for `awaited` takes over. */
+/*
+ * Marks the stopping entries that have ended, using one list of the unfinished tasks. If that request fails
+ * or the time is up, waits for the entry `awaited` in the usual way instead.
+ */
 static enum hive_exit find_ended(struct apply *apply, struct step *awaited)
 {
     enum hive_exit result;

@@ -11,12 +11,15 @@ static const struct cli_table_column columns[] = {
 };
 
 struct overview {
-    const char *application; /* NULL: all */
-    cJSON *latest;           /* tasks, by APPLICATION/NAME */
+    const char *application; /* NULL for all applications */
+    cJSON *latest;           /* the task to show for each APPLICATION/NAME */
     int64_t now_ms;
 };
 
-/* Pages are in the order of ids. Of the tasks with one name, an unfinished one counts, or else the newest. */
+/*
+ * Records the task to show for each service and job on a page of GET /tasks. Of the tasks with one name, an
+ * unfinished one is shown, or else the newest. Pages are in the order of ids.
+ */
 static enum hive_exit take_page(cJSON *page, void *context)
 {
     struct overview *overview = context;
@@ -43,7 +46,7 @@ static int compare_names(const void *a, const void *b)
     return strcmp((*(cJSON *const *)a)->string, (*(cJSON *const *)b)->string);
 }
 
-/* Moves the tasks into a document like that of GET /tasks. */
+/* Moves the recorded tasks into a new document like that of GET /tasks, sorted by name, and returns it. */
 static cJSON *sort(struct overview *overview)
 {
     size_t count = (size_t)cJSON_GetArraySize(overview->latest);

@@ -6,36 +6,41 @@
 #include "cli/cli.h"
 
 enum run_phase {
-    RUN_WAITING,  /* it reads, uploads or waits, and reports again before it changes anything */
-    RUN_CHANGING, /* it has checked for later runs, and is sending a change */
+    RUN_WAITING,  /* the run reads, uploads or waits, and reports again before it changes anything */
+    RUN_CHANGING, /* the run has checked for later runs, and is sending a change */
     RUN_DONE,
     RUN_FAILED,
 };
 
-/* It begins zeroed. Until run_begin, it reports nothing, and sees no other runs. */
+/* The state of one run. It begins zeroed, and until run_begin() it reports nothing and sees no other runs. */
 struct apply_run {
     /* The body of POST /applies, and the leader's last answer; both owned. */
     cJSON *report, *answer;
-    /* Of the last report; the time is monotonic. */
+    /* The phase and the monotonic time of the last report. */
     enum run_phase phase;
     int64_t reported_ms;
-    /* That of the leader which has numbered this run. */
+    /* The term of the leader that has numbered this run. */
     int64_t first_term;
-    /* The service for which it waits has an obstacle, or does not advance. cli_wait_for_goal sets it. */
+    /* Set by cli_wait_for_goal() if the awaited service has an obstacle, or does not advance. */
     bool is_stuck;
-    /* It was stuck or suspended when a later run began, which is then probably meant to replace it. */
+    /* The run was stuck or suspended when a later run began, which is then probably meant to replace it. */
     bool was_stuck;
 };
 
-/* Gets a number for the run, and waits until no earlier run is in the middle of a change. It takes over
- * `report`, which has the "application", the "names" in its file, the "jobs" for whose end the run will
- * wait, and whether it "prunes". */
+/*
+ * Gets a number for the run from the leader, and waits until no earlier run is in the middle of a change.
+ * Takes ownership of `report`, which has the "application", the "names" in its file, the "jobs" for whose end
+ * the run will wait, and whether it "prunes".
+ */
 enum hive_exit run_begin(struct apply_run *run, const struct cli *cli, cJSON *report);
-/* Reports the phase to the leader, and gets the other runs. */
+/* Reports the run's phase to the leader, and stores the answer, which lists the other runs. */
 enum hive_exit run_report(struct apply_run *run, const struct cli *cli, enum run_phase phase);
-/* The same for each poll of a wait, at most once a second. An outage is left to the wait itself. */
+/*
+ * Reports to the leader that the run is waiting, at most once a second. Call this at each poll of a wait. A
+ * failure is ignored, since the wait itself handles an outage.
+ */
 void run_keep_alive(struct apply_run *run, const struct cli *cli);
-/* Reports the result of the run, and frees it. */
+/* Reports the result of the run to the leader, and frees the run's members. */
 void run_finish(struct apply_run *run, const struct cli *cli, enum hive_exit result);
 
 /* The following functions judge by the last answer of the leader. */

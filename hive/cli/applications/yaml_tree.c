@@ -60,6 +60,7 @@ static int advance(struct reader *reader)
     return 0;
 }
 
+/* Counts a node and all below it against the limits of depth, values and bytes. Fails if one is exceeded. */
 static int charge(struct reader *reader, const cJSON *node, int depth)
 {
     reader->bytes += node->string ? strlen(node->string) : 0;
@@ -180,7 +181,10 @@ static int read_node(struct reader *reader, int depth, cJSON **node)
     return result;
 }
 
-/* Empty documents, as after a last "---", do not count. */
+/*
+ * Reads the only document of the YAML stream into `*root`, and fails if there is none or more than one. Empty
+ * documents, as after a last "---", do not count.
+ */
 static int read_stream(struct reader *reader, cJSON **root)
 {
     while (advance(reader) == 0) {

@@ -6,14 +6,17 @@
 #include "hive/json.h"
 
 #define YAML_TREE_DEPTH 32
-/* In these two, an alias counts as all that it stands for. */
+/* The limits of a document's values and bytes. An alias counts as all that it stands for. */
 #define YAML_TREE_VALUES 20000
 #define YAML_TREE_BYTES  (1 << 20)
 
-/* Returns the tree, which the caller deletes; or NULL with "NAME:LINE: cause". */
+/*
+ * Parses the YAML in `text`, and returns the tree, which the caller deletes. On failure, returns NULL with
+ * the message "NAME:LINE: cause".
+ */
 cJSON *yaml_tree_parse(const char *name, const char *text, struct hive_error *error);
 
-/* From 1. For the value of a key, the line of the key. */
+/* Returns the line of a node, counted from 1. For the value of a key, that is the line of the key. */
 int yaml_tree_line(const cJSON *node);
 
 #endif
