@@ -3,8 +3,8 @@
  * each service and job belongs to the latest run whose file has its name. A run that fails before its first
  * change takes nothing over.
  *
- * A run reports to the leader (api/applies.c) before each change, and once a second while it waits. The answer
- * lists the other runs. Two rules keep their changes apart:
+ * A run reports to the leader (api/applies.c) before each change, and once a second while it waits. The
+ * answer lists the other runs. Two rules keep their changes apart:
  *
  * - A run changes nothing that a later run has taken over.
  * - A run makes its plan only when no earlier run is between such a check and its change.

@@ -14,7 +14,7 @@
 
 #define MIB (1024.0 * 1024)
 
-/* The attempts at an upload. The cluster frees an unfinished one, as when this process is suspended. */
+/* How often an upload is tried. The cluster may free its pieces while this process is suspended. */
 #define UPLOADS 3
 
 static struct kept {
