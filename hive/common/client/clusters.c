@@ -12,7 +12,7 @@
 #include "hive/file.h"
 #include "hive/memory.h"
 
-#define NAMED_CLUSTERS 4 /* in one message */
+#define NAMED_CLUSTERS 4 /* the most clusters that one message names */
 
 static void free_names(char **names, size_t count)
 {
@@ -232,6 +232,7 @@ int hive_cluster_file_find_running(const char *name, struct hive_cluster_file *c
     return result;
 }
 
+/* Returns true if the task in which this process runs has itself started a cluster that is still running. */
 static bool has_task_started_cluster(void)
 {
     const char *supervisor = getenv("HIVE_SUPERVISOR");

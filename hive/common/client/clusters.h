@@ -10,13 +10,19 @@
 
 #define CLUSTERS_TEXT_BYTES 512
 
-/* -ENOENT: there is no cluster NAME; the message lists those there are. */
+/*
+ * Sets `error` to a message that there is no cluster `name`, with a list of the clusters that exist. Returns
+ * -ENOENT.
+ */
 int clusters_unknown(const char *name, struct hive_error *error);
 
-/* The names of those that run, up to `capacity`. Returns their number. */
+/* Writes the names of up to `capacity` running clusters to `names`, and returns their number. */
 size_t clusters_running(char (*names)[HIVE_NAME_BYTES], size_t capacity);
 
-/* Names those that run beside `own`, which has just started, and how to choose it. False: there are none. */
+/*
+ * Writes to `text` which clusters run beside `own`, which has just started, and how to choose `own`. Returns
+ * false if no other cluster runs.
+ */
 bool clusters_describe_others(const char *own, char text[CLUSTERS_TEXT_BYTES]);
 
 #endif

@@ -5,7 +5,7 @@
 #include "hive/clock.h"
 #include "hive/memory.h"
 
-/* cJSON rounds numbers with more digits. */
+/* The highest generation in JSON. cJSON rounds numbers with more digits. */
 #define GENERATION_MOST INT64_C(999999999999999)
 
 static const char *const flaw_names[] = {"none", "torn", "damaged", "no-files", "emptied", NULL};

@@ -1,4 +1,7 @@
-/* A directory with data, as its drone reports it to the leader. */
+/*
+ * Describes a copy of a service's data: a directory, as its drone reports it to the leader. hive/state/data.c
+ * explains the terms.
+ */
 #ifndef CLIENT_DATA_COPY_H
 #define CLIENT_DATA_COPY_H
 
@@ -14,10 +17,10 @@
 
 enum data_flaw {
     DATA_FLAW_NONE,
-    DATA_FLAW_TORN,     /* it was copied while a program had it */
+    DATA_FLAW_TORN,     /* the directory was copied while a program was using it */
     DATA_FLAW_DAMAGED,  /* its identity cannot be read */
-    DATA_FLAW_NO_FILES, /* the folder of the program is missing */
-    DATA_FLAW_EMPTIED,  /* that folder had files, and has none now */
+    DATA_FLAW_NO_FILES, /* the program's folder in the directory is missing */
+    DATA_FLAW_EMPTIED,  /* the program's folder had files, and has none now */
 };
 
 /* The leader's verdict on a copy. The conditions form three groups, which are compared by their order. Up to
@@ -33,14 +36,14 @@ enum data_condition {
     DATA_TORN,
     DATA_DAMAGED,
     DATA_FOREIGN,   /* the directory has the data of another owner */
-    DATA_DUPLICATE, /* of the current generation, in another place */
-    DATA_NEWER,     /* than the state knows, as after a restore */
+    DATA_DUPLICATE, /* a copy of the current generation in another place */
+    DATA_NEWER,     /* a later generation than the state knows, as after a restore */
     DATA_ABANDONED,
     DATA_UNCLAIMED, /* the state has no record of it */
-    DATA_REPLACED,  /* by a user, while it was out of reach */
+    DATA_REPLACED,  /* a user has replaced it while it was out of reach */
 };
 
-/* Returns the value of a condition in JSON. */
+/* Returns the name that a condition has in JSON. */
 const char *data_condition_name(enum data_condition condition);
 
 struct data_words {
@@ -53,59 +56,70 @@ struct data_words data_condition_words(const char *condition, int64_t used_at_ms
 
 struct data_copy {
     char directory[DATA_COPY_DIRECTORY_BYTES];
-    /* Its identity. If it has none, the generation is 0, and the name is taken from the directory. */
+    /*
+     * The identity of the copy. Without one, the generation is 0, and the name is taken from the directory.
+     */
     char application[HIVE_NAME_BYTES], name[DATA_COPY_NAME_BYTES];
     uint64_t generation;
     enum data_flaw flaw;
-    /* A user has replaced it while the leader saw it. In a mark, only this is to be recorded. */
+    /* A user has replaced the copy while the leader saw it. A mark with this flag records nothing else. */
     bool is_dismissed;
-    /* On disk. */
+    /* The size of the copy on disk, if it is known. */
     bool has_bytes;
     int64_t bytes;
-    /* Unix time of its last start or write; 0: not known. */
+    /* The Unix time of the last start on the copy or write to it, or 0 if unknown. */
     int64_t used_at_ms;
 };
 
-/* The answer to GET /copies, in the order of the directories. */
+/* The answer to GET /copies: a drone's copies, sorted by directory. */
 struct data_copies {
     struct data_copy *items;
     size_t count;
-    /* Of the whole list. Heartbeats have it, too. */
+    /* The digest of the whole list. Heartbeats carry it, too. */
     char digest[DATA_COPIES_DIGEST_BYTES];
     bool has_more;
 };
 
-/* POST /copies: the leader gives a directory a new identity. */
+/* The body of POST /copies, with which the leader gives a directory a new identity. */
 struct data_mark {
     struct data_copy copy;
-    /* What the leader has based that on. */
+    /* The copy as the leader saw it when it made this request. */
     struct data_copy seen;
-    /* The directory may be created; a program is about to start in it; that is a container. */
+    /*
+     * Whether the directory may be created, a program is about to start in it, and that program is a
+     * container.
+     */
     bool is_new, is_starting, is_for_container;
-    /* Instead, the directory is to become a copy of the files of `seen`, without an identity. */
+    /* Instead of getting an identity, the directory is to become a copy of the files of `seen`. */
     bool is_clone;
     /* With `is_clone`: the directory was made as such a copy, and is only to be compared with `seen`. A drone
      * that lacks this field rejects the request, because the directory has an identity by now. */
     bool is_comparison;
-    /* The id of the store that the leader means; empty: any. */
+    /* The id of the store that the leader means, or empty for any store. */
     char store[HIVE_NAME_BYTES];
 };
 
 extern const struct hive_json_field data_identity_fields[], data_copies_fields[], data_mark_fields[];
 
-/* NULL: there is none. */
+/* Returns the copy in this directory, or NULL if the list has none. */
 struct data_copy *data_copies_find(const struct data_copies *copies, const char *directory);
-/* Adds it, or replaces the one with its directory. */
+/* Inserts `copy` into the sorted list, or replaces the entry with the same directory. */
 void data_copies_put(struct data_copies *copies, const struct data_copy *copy);
-/* Appends the document with up to `most` of those that follow the directory `after`. */
+/* Appends one page of the answer to GET /copies: up to `most` copies whose directories sort after `after`. */
 void data_copies_append_page(const struct data_copies *copies, const char *after, size_t most,
                              struct hive_buffer *json);
 
-/* True if they have the same identity and flaw. */
+/* Returns true if two copies have the same identity and flaw. */
 bool data_copy_is_alike(const struct data_copy *a, const struct data_copy *b);
-/* True if a drone that has `found` (NULL: nothing) may carry out the request, or has already done so. */
+/*
+ * Returns true if a drone may carry out the request `mark`, or has already done so. `found` is the copy that
+ * the drone has in that directory, or NULL.
+ */
 bool data_mark_fits(const struct data_mark *mark, const struct data_copy *found);
-/* True if a program whose order has this generation may start on `found` (NULL: nothing). */
+/*
+ * Returns true if a program whose order names this generation may start on the copy `found`, which must have
+ * that generation and no flaw. `found` is NULL if the drone has no copy.
+ */
 bool data_copy_admits(const struct data_copy *found, uint64_t generation);
 
 #endif

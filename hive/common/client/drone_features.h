@@ -13,7 +13,10 @@
 #define DRONE_PROTOCOL_1_5 6
 #define DRONE_PROTOCOL     DRONE_PROTOCOL_1_5
 
-/* In its data directory. Each entry whose name begins with no dot is the data of an instance. */
+/*
+ * The store's folder in a drone's data directory. Each entry whose name does not begin with a dot is the data
+ * of an instance.
+ */
 #define DRONE_STORE_FOLDER "service-data"
 
 #define DRONE_STORE_BYTES     17 /* 16 hexadecimal digits */
@@ -22,15 +25,15 @@
 
 struct drone_features {
     int protocol;
-    /* Identifies the directory with the data of its services; empty: it has none. */
+    /* The id of the directory with the data of the drone's services, or empty if it has none. */
     char store[DRONE_STORE_BYTES];
-    /* The digest of the list of what is in there; empty: it can neither list nor mark data. */
+    /* The digest of the list of copies in the store, or empty if the drone can neither list nor mark data. */
     char copies[DATA_COPIES_DIGEST_BYTES];
-    /* The digest of its table of published ports; empty: it has none. */
+    /* The digest of the drone's table of published ports, or empty if it has none. */
     char published[DRONE_PUBLISHED_BYTES];
-    /* The addresses in that table at which it cannot listen, as many as fit, with spaces between them. */
+    /* The addresses in that table at which the drone cannot listen, as many as fit, separated by spaces. */
     char unopened[DRONE_UNOPENED_BYTES];
-    /* The same for those with a target to which it cannot connect. */
+    /* The addresses in that table with a target to which the drone cannot connect, in the same form. */
     char unreached[DRONE_UNOPENED_BYTES];
 };
 

@@ -11,9 +11,9 @@ extern const char *const fact_state_names[]; /* "observed", "refused", "unknown"
 
 struct fact {
     enum fact_state state;
-    /* If it was observed: how long ago. */
+    /* The age of the observation, if the fact was observed. */
     int64_t age_ms;
-    /* Otherwise: why not, and what helps. */
+    /* Why the fact was not observed, and what helps. */
     char reason[FACT_REASON_BYTES];
 };
 

@@ -6,16 +6,21 @@
 #include "hive/tls.h"
 
 struct hive_foreign_request {
-    /* For "https://". Without `ca`, the authorities of this machine count. */
+    /* The TLS files for "https://". Without `ca`, the certificate authorities of this machine are trusted. */
     struct hive_tls_files files;
-    /* It changes nothing, whatever its method is, so it may be sent twice. */
+    /* The request changes nothing, whatever its method is, so it may be sent twice. */
     bool is_safe;
-    /* Uses HTTP/2. In an answer, `error_number` is the status of gRPC, or -EPROTO if there is none, and
-     * `failure` is its message. */
+    /*
+     * The request is a gRPC call over HTTP/2. In the answer, `error_number` is the status of gRPC, or -EPROTO
+     * if there is none, and `failure` is its message.
+     */
     bool is_grpc;
 };
 
-/* As hive_http_client_start. The request has no token. */
+/*
+ * Starts a request to a server of another system, as hive_http_client_start does for Hive's nodes. The
+ * request carries no token.
+ */
 void hive_http_client_start_foreign(struct hive_http_client *client, const struct hive_http_request *request,
                                     const struct hive_foreign_request *foreign, hive_http_done *done,
                                     void *context);

@@ -9,14 +9,16 @@
 
 #define HEALTH_TERMS_BYTES 96
 
-/* Of a system whose health is put together from several answers, each of which may be missing. A node of Hive
- * sends all in one, so a zeroed fact is observed. */
+/*
+ * Further details for a system whose health is put together from several answers, each of which may be
+ * missing. A node of Hive sends all in one answer, so a zeroed fact counts as observed.
+ */
 struct health_parts {
-    /* The list of peers, and the warnings that stop all writes. */
+    /* Whether the list of peers and the alarms (warnings that stop all writes) were observed. */
     struct fact members, alarms;
-    /* What ends the alarms. */
+    /* Advice on how to end the alarms. */
     char remedy[96];
-    /* The size of the database, the part that is in use, and its limit; 0: unknown. */
+    /* The size of the database, the part that is in use, and its limit. Each is 0 if unknown. */
     int64_t size_bytes, used_bytes, quota_bytes;
 };
 
@@ -24,9 +26,11 @@ struct health_parts {
 struct health_report {
     struct hive_health health;
     struct drone_features features;
-    /* Of a queen: drones that it no longer lists, as they were lost lately. */
+    /* Of a queen: the number of drones that it no longer lists because they were lost lately. */
     int lost_drone_count;
-    /* The same for those that were stopped without a drain, and the label of the last one. */
+    /*
+     * Of a queen: the number of unlisted drones that were stopped without a drain, and the last one's label.
+     */
     int stopped_drone_count;
     char last_stopped_drone[HIVE_ADDRESS_BYTES];
     /* Of a queen: how many of the drones that it lists have no warning; 0 if it does not report that. */
@@ -42,12 +46,15 @@ struct health_report {
     struct health_parts parts;
 };
 
-/* As hive_health_parse, hive_health_copy, hive_health_changes and hive_health_merge. */
+/* Parses an answer of GET /healthz into `report`, as hive_health_parse does, but with all members. */
 int health_report_parse(const char *json, size_t bytes, struct health_report *report,
                         struct hive_error *error);
+/* Makes `copy` a deep copy of `report`, as hive_health_copy does, but with all members. */
 void health_report_copy(const struct health_report *report, struct health_report *copy);
+/* Appends a JSON object with the fields that differ between `before` and `now`; see hive_health_changes. */
 void health_report_changes(const struct health_report *before, const struct health_report *now,
                            struct hive_buffer *json);
+/* Applies the output of health_report_changes to `report`; see hive_health_merge. */
 int health_report_merge(const cJSON *changes, struct health_report *report, struct hive_error *error);
 
 #endif

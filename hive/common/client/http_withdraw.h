@@ -4,13 +4,17 @@
 
 #include "hive/http_client.h"
 
-/* Applies to the present requests to all servers but `successor` (HOST:PORT). Those without a connection fail
- * at once, and the others once they receive nothing for `idle_ms`, with the static text `failure`. Only for a
- * client on an event loop, and not from its callbacks. */
+/*
+ * Gives up the pending requests to all servers but `successor` (HOST:PORT). Requests without a connection
+ * fail at once, and the others once they receive nothing for `idle_ms`. They fail with the text `failure`,
+ * which must be static. Call this only for a client on an event loop, and not from its callbacks.
+ */
 void http_client_withdraw(struct hive_http_client *client, const char *successor, int64_t idle_ms,
                           const char *failure);
 
-/* The requests that wait for their connection, without those that a fault delays. */
+/*
+ * Returns the number of requests that wait for their connection, without those that an injected fault delays.
+ */
 int http_client_count_unsent(const struct hive_http_client *client);
 
 #endif

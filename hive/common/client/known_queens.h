@@ -6,7 +6,7 @@
 
 #include "hive/api.h"
 
-/* Appends them to the target, whose addresses are from $HIVE_CONNECT. */
+/* Appends the saved queens to the target, whose addresses must be from $HIVE_CONNECT. */
 void known_queens_add(struct hive_target *target);
 
 /* Requests the members of this target's cluster and saves them, unless that was done a moment ago. */

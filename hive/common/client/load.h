@@ -9,34 +9,40 @@
 #define LOAD_HEAVY 1000
 #define LOAD_MAX   10000
 
-/* Beside the keys of the load. Queens report each step of a put of this key as an event. */
+/* A key beside the keys of the load. Queens report each step of a put of this key as an event. */
 #define LOAD_FOLLOWED_KEY "launcher-load/x"
 
-/* In the directory of a running cluster, while there is load: its figures. */
+/* The file with the figures of the load. It is in the directory of a running cluster while there is load. */
 #define LOAD_FILE "load.json"
 
 struct load_figures {
-    /* The wanted writes per second; 0: off, and the rest is 0. */
+    /* The wanted writes per second. If it is 0, the load is off, and all other members are 0. */
     int64_t rate;
-    /* Of the writes that were acknowledged in the last second; the latency is their mean. */
+    /* The number of writes that were acknowledged in the last second, and their mean latency. */
     int64_t writes_per_s, latency_us;
-    /* Since the load was switched on. */
+    /* Counts since the load was switched on. */
     int64_t acknowledged, refused, unknown, failovers;
-    /* From the last acknowledged write of the former leader to the first of the present one; and how long
-     * writes have been waiting for any acknowledgement now. */
+    /*
+     * The time from the last acknowledged write of the former leader to the first of the present one, and how
+     * long writes have now been waiting for any acknowledgement.
+     */
     int64_t gap_ms, waiting_ms;
 };
 extern const struct hive_json_field load_fields[];
 
-/* Reads LOAD_FILE at this path. Without it, the load is off. */
+/* Returns the figures in the LOAD_FILE at this path. If the file is missing or invalid, the load is off. */
 struct load_figures load_read(const char *path);
 
-/* An object, or null if the load is off. The caller owns it. */
+/* Returns the figures as a JSON object, or a JSON null if the load is off. The caller owns the result. */
 cJSON *load_json(const struct load_figures *figures);
 
+/* Returns true if writes have been waiting for any acknowledgement for a second or longer. */
 bool load_is_stalled(const struct load_figures *figures);
 
-/* Appends "20 writes/s, 1.2 ms, 0 refused, 3 maybe written, failover gap 212 ms". */
+/*
+ * Appends the figures for people, as in "20 writes/s, 1.2 ms, 0 refused, 3 maybe written, failover gap 212
+ * ms".
+ */
 void load_describe(const struct load_figures *figures, struct hive_buffer *text);
 
 #endif

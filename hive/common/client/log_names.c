@@ -47,7 +47,7 @@ void log_names_apply(const struct log_names *names, const char *writer, struct h
     size_t copied = 0;
     for (size_t at = 0, bytes; at < line->size; at += bytes + 1) {
         bytes = strcspn(line->data + at, SEPARATORS);
-        if (bytes > 0 && line->data[at + bytes - 1] == ':') /* before a reason */
+        if (bytes > 0 && line->data[at + bytes - 1] == ':') /* a colon that introduces a reason */
             bytes--;
         const char *name = name_of(names, line->data + at, bytes);
         if (!name || strcmp(name, writer) == 0)

@@ -12,7 +12,7 @@
 /* How a line begins: "TIME LEVEL " or {"time":"TIME","level":"LEVEL", as hive/log.h writes it; or as the
  * Go library zap does. */
 struct hive_log_head {
-    /* Unix time; 0: the line has none, for example the output of a task. */
+    /* The Unix time, or 0 if the line has none, as in the output of a task. */
     int64_t time_ms;
     /* enum hive_log_level, or -1. */
     int level;
@@ -23,10 +23,13 @@ struct hive_log_head {
     int microseconds;
 };
 
-/* The line needs no NUL. Pure. */
+/* Parses the time and the level at the beginning of a log line. The line need not end with a NUL. Pure. */
 struct hive_log_head hive_log_head_parse(const char *line, size_t bytes);
 
-/* Appends "event key=value …" of a JSON line. False if the line is not from a node. */
+/*
+ * Converts a JSON log line to the form "event key=value …", and appends that to `text`. Returns false if the
+ * line is not from a node.
+ */
 bool hive_log_json_to_text(const char *data, size_t bytes, struct hive_buffer *text);
 
 struct hive_log_reader {
@@ -34,16 +37,18 @@ struct hive_log_reader {
     int fd;     /* -1: not open */
     dev_t device;
     ino_t inode;
-    /* Of the open file, at the last open or check. `changed_ms` is a Unix time. */
+    /* The size and the Unix modification time of the open file, as of the last open or check. */
     int64_t size, changed_ms;
 };
 
-/* Does not open the file yet. */
+/* Initializes a reader for the file at `path`, but does not open the file yet. */
 void hive_log_reader_init(struct hive_log_reader *reader, const char *path);
 void hive_log_reader_finish(struct hive_log_reader *reader);
 
-/* Closes the file, and opens the one that has the path now. 0, -EINVAL if that is no regular file, or another
- * negative errno. */
+/*
+ * Closes the reader's file, and opens the file that its path names now. Returns 0, -EINVAL if that is not a
+ * regular file, or another negative errno.
+ */
 int hive_log_reader_open(struct hive_log_reader *reader);
 
 enum hive_log_path {
@@ -52,18 +57,27 @@ enum hive_log_path {
     HIVE_LOG_PATH_MISSING,
 };
 
-/* Updates `size`, which is less than before after a truncation. Returns what the path names now. */
+/*
+ * Returns whether the reader's path still names the open file, another file, or none. Also updates `size`,
+ * which is less than before after a truncation.
+ */
 enum hive_log_path hive_log_reader_check(struct hive_log_reader *reader);
 
 /* Appends the bytes [from, to) of the file, or as many as can be read. Returns their number. */
 size_t hive_log_reader_read(const struct hive_log_reader *reader, int64_t from, int64_t to,
                             struct hive_buffer *bytes);
 
-/* Finds where the last `lines` lines before `size` begin. Returns how many there are. */
+/*
+ * Sets `offset` to where the last `lines` lines before `reader->size` begin. Returns the number of lines
+ * found.
+ */
 size_t hive_log_reader_find_last(const struct hive_log_reader *reader, size_t lines, int64_t *offset);
 
-/* The last `lines` lines of a file after `offset`, within its last `bytes`, and without the final line ends.
- * Empty if there are none, or it cannot be read. The caller frees the text. */
+/*
+ * Returns the last `lines` lines of a file, without the final line ends. Only text after `offset` and within
+ * the last `bytes` of the file counts. The result is empty if there is no such text or the file cannot be
+ * read. The caller frees it.
+ */
 char *hive_log_read_tail(const char *path, int64_t offset, size_t lines, size_t bytes);
 
 #endif

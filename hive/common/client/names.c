@@ -23,7 +23,7 @@
 #define UNUSED_MS 60000
 
 struct name {
-    /* First, so that a name is its own key in the tree. */
+    /* This member comes first, so that a name is its own key in the tree. */
     char address[HIVE_ADDRESS_BYTES];
     struct name_hosts hosts;
     enum { IDLE, QUEUED, RUNNING } state;
@@ -46,7 +46,10 @@ static struct name *find(const char *address)
     return found ? *found : NULL;
 }
 
-/* False if no name server has answered. */
+/*
+ * Resolves the host of the address `text` into `hosts`, and blocks meanwhile. Returns true if a name server
+ * has answered, even with "no such name".
+ */
 static bool look_up(const char *text, struct name_hosts *hosts)
 {
     struct hive_address address;
@@ -83,7 +86,10 @@ static void *serve_queue(void *unused)
     return unused;
 }
 
-/* If this fails, the next request for a lookup tries again. */
+/*
+ * Starts another lookup thread, with all signals blocked. If that fails, the next request for a lookup tries
+ * again.
+ */
 static void add_thread(void)
 {
     pthread_t thread;

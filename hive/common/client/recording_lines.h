@@ -30,7 +30,7 @@ enum recording_type {
     RECORDING_USAGE,
     RECORDING_RESET,
     RECORDING_CLOCK,
-    /* Of the simulator. */
+    /* The remaining types are written by the simulator. */
     RECORDING_TRANSITION,
     RECORDING_MEMBERS,
     RECORDING_FAULT,
@@ -49,7 +49,7 @@ struct recording_line {
     int64_t round_trip_us;
     int error_number;
     enum hive_role role;
-    /* In event_level_names. */
+    /* An index into event_level_names. */
     int level;
     int fault;
     const char *text;
@@ -77,15 +77,18 @@ extern const struct recording_layout recording_layouts[RECORDING_TYPES];
 
 void recording_append_header(struct hive_buffer *lines, const char *program, int64_t start_unix_ms);
 
-/* Fields are left out if they are 0. */
+/* Appends one line of this type to `lines`. Fields that are 0 are left out. */
 void recording_append(struct hive_buffer *lines, enum recording_type type, int64_t time_ms,
                       const struct recording_line *line);
 
-/* The same for an earlier time. `lines` is a whole file that these functions have written. */
+/*
+ * Inserts one line at the place of its time, after all lines that are not later. `lines` must be a whole file
+ * that these functions have written.
+ */
 void recording_insert(struct hive_buffer *lines, enum recording_type type, int64_t time_ms,
                       const struct recording_line *line);
 
-/* Appends a piece of the log that is called `file`. */
+/* Appends a line of the type "log" with a piece of the log file that is called `file`. */
 void recording_append_log(struct hive_buffer *lines, int64_t time_ms, const char *file, const char *text,
                           size_t bytes);
 

@@ -7,13 +7,13 @@
 #include "hive/limits.h"
 #include "hive/tls.h"
 
-/* How to get into a cluster that does not take Hive's token. Owns nothing. */
+/* The TLS settings and the login for a cluster that does not take Hive's token. The struct owns nothing. */
 struct hive_credentials {
     bool uses_tls, is_unverified;
     /* The user has written "localhost", so certificates at 127.0.0.1 must have that name. */
     bool names_localhost;
     struct hive_tls_files files;
-    /* Both, or both NULL. */
+    /* The login. Either both are set, or both are NULL. */
     const char *user, *password;
     /* The addresses that the user has chosen. Others get a secret only over verified TLS. */
     char (*named)[HIVE_ADDRESS_BYTES];
@@ -23,7 +23,7 @@ struct hive_credentials {
 struct hive_session {
     struct hive_http_client *client; /* not owned */
     struct hive_credentials access;
-    /* Set by the system at the first request. */
+    /* The system's own state and functions, which it sets at the first request. */
     void *state;
     void (*forget)(struct hive_session *session, const void *context);
     void (*finish)(struct hive_session *session);
@@ -33,7 +33,9 @@ struct hive_session {
 typedef void hive_health_getter(struct hive_session *session, const char *address, int64_t timeout_ms,
                                 hive_http_done *done, void *context);
 
-/* Requests with this context continue, but do not call back. */
+/*
+ * Cancels the callbacks of the session's requests that have this context. The requests themselves continue.
+ */
 static inline void hive_session_forget(struct hive_session *session, const void *context)
 {
     if (session->state)

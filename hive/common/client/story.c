@@ -62,7 +62,7 @@ const struct hive_event *story_end(const struct hive_story *story)
 
 /* ---- elections without a winner ---- */
 
-/* The event that ends the candidacy; NULL: it has not ended, as far as is known. */
+/* Returns the event that ends the candidacy which began with `candidate`, or NULL if no end is known. */
 static const struct hive_event *end_of_candidacy(const struct hive_story *story,
                                                  const struct hive_event *candidate)
 {
@@ -84,6 +84,10 @@ static bool got_enough_votes(const struct hive_story *story, const struct hive_e
     return votes > candidate->voters / 2;
 }
 
+/*
+ * Adds the event "nobody won" for a term and returns it, if all known candidates of the term have given up
+ * and none can have won. Returns NULL otherwise.
+ */
 static const struct hive_event *settle_term(struct hive_story *story, uint64_t term)
 {
     const struct hive_event *last = NULL;
@@ -103,13 +107,16 @@ static const struct hive_event *settle_term(struct hive_story *story, uint64_t t
         if (!end)
             return NULL;
         if (end->kind == HIVE_EVENT_STARTED && got_enough_votes(story, event))
-            return NULL; /* it may have won: its last events have ended with its process */
+            return NULL; /* the candidate may have won: its last events were lost with its process */
         last = last && last > end ? last : end;
         candidates++;
     }
     if (!last)
         return NULL;
-    /* What follows from it comes later. Somebody may try again before the last candidate gives up. */
+    /*
+     * The new event must precede its effects, and a queen may start the next pre-vote before the last
+     * candidate gives up.
+     */
     for (const struct hive_event *event = last; event > story->items;) {
         event--;
         if (event->kind == HIVE_EVENT_PRE_VOTE && event->term == term + 1)

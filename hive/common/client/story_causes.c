@@ -5,11 +5,11 @@
 #include "base/reason.h"
 #include "client/story.h"
 
-/* How a cause is related to its effect. All that are given must hold. */
+/* The ways in which a cause can be related to its effect. All flags of a rule must hold. */
 enum {
     SAME_NODE = 1,
-    BY_PEER = 2, /* its node is the peer of the effect */
-    TO_NODE = 4, /* its peer is the node of the effect */
+    BY_PEER = 2, /* the node of the cause is the peer of the effect */
+    TO_NODE = 4, /* the peer of the cause is the node of the effect */
     SAME_TERM = 8,
     TERM_BEFORE = 16,
     ONLY_LAST = 32,
@@ -54,7 +54,8 @@ bool story_has_name(const char *names, const char *name)
 {
     size_t bytes = strlen(name);
     for (const char *at = names; bytes && (at = strstr(at, name)); at += bytes) {
-        bool is_start = at == names || at[-1] == ' ' || at[-1] == ',', is_end = !at[bytes] || at[bytes] == ',';
+        bool is_start = at == names || at[-1] == ' ' || at[-1] == ',',
+             is_end = !at[bytes] || at[bytes] == ',';
         if (is_start && is_end)
             return true;
     }
@@ -67,7 +68,10 @@ static bool is_between(const struct hive_event *links, const char *one, const ch
            (story_has_name(links->node, other) && story_has_name(links->peer, one));
 }
 
-/* A restarted leader comes back as a follower, so its old followers still time out. */
+/*
+ * Returns true if `event` is a restart of the leader that the node of `effect` has lost, and that node has
+ * followed no leader since. A restarted leader comes back as a follower, so its old followers still time out.
+ */
 static bool is_start_of_lost_leader(const struct hive_story *story, const struct hive_event *event,
                                     const struct hive_event *effect)
 {
@@ -77,7 +81,10 @@ static bool is_start_of_lost_leader(const struct hive_story *story, const struct
     return follows && follows < event;
 }
 
-/* What the launcher, or somebody else, did last to the leader or to the way to it, if that did harm. */
+/*
+ * Returns the fault that explains why a queen has lost its leader or its majority in `effect`. That is the
+ * last thing done to the node or link in question. Returns NULL if there is none, or if it was a recovery.
+ */
 static const struct hive_event *loss_of_leader(const struct hive_story *story,
                                                const struct hive_event *effect)
 {
@@ -105,20 +112,26 @@ static bool has_lost_majority(const struct hive_event *event)
                                                   hive_reason_of(event) == HIVE_REASON_NO_MAJORITY);
 }
 
-/* A new one, or after a pre-vote the same one again. */
+/*
+ * Returns true if the event shows that a queen follows a new leader, or the same one again after a pre-vote.
+ */
 static bool has_found_leader(const struct hive_event *event)
 {
     return event->kind == HIVE_EVENT_FOLLOWS ||
            (event->kind == HIVE_EVENT_FOLLOWER && hive_reason_of(event) == HIVE_REASON_LEADER_FOUND);
 }
 
+/* Returns true if the event results from the loss of a leader or a majority, so a fault may be its cause. */
 static bool needs_loss(const struct hive_event *event)
 {
     return ((event->kind == HIVE_EVENT_PRE_VOTE || event->kind == HIVE_EVENT_CANDIDATE) && event->peer[0]) ||
            has_lost_majority(event);
 }
 
-/* A queen that asks for votes again, or was the leader itself: where its time without a leader began. */
+/*
+ * Returns the event with which the queen of `effect` lost its leader or its own majority, if it has been
+ * without a leader since. Returns NULL otherwise.
+ */
 static const struct hive_event *begin_of_search(const struct hive_story *story,
                                                 const struct hive_event *effect)
 {
@@ -134,7 +147,10 @@ static const struct hive_event *begin_of_search(const struct hive_story *story,
     return NULL;
 }
 
-/* Without a majority, a queen searches until nodes or links are back. */
+/*
+ * Marks as causes the recoveries of nodes and links since the queen of `candidate` lost its leader. Without a
+ * majority, a queen cannot become a candidate until nodes or links are back.
+ */
 static void mark_recoveries(const struct hive_story *story, const struct hive_event *candidate, bool *marks)
 {
     const struct hive_event *event = begin_of_search(story, candidate);
@@ -145,7 +161,9 @@ static void mark_recoveries(const struct hive_story *story, const struct hive_ev
     }
 }
 
-/* Marks the direct causes of the event. */
+/*
+ * Sets the entries of `marks`, which has one for each event of the story, for the direct causes of `effect`.
+ */
 static void mark_causes(const struct hive_story *story, const struct hive_event *effect, bool *marks)
 {
     for (size_t i = 0; i < sizeof rules / sizeof *rules; i++) {

@@ -1,4 +1,7 @@
-/* Each node is allocated by itself, since it is the context of a request while more are added. */
+/*
+ * Requests the health of several nodes at once. Each entry is allocated by itself, since it is the context of
+ * a request while more entries are added.
+ */
 #include "client/survey.h"
 
 #include <assert.h>
@@ -85,7 +88,7 @@ static void add_queen(struct survey *survey, const char *address)
         survey_add(survey, address);
 }
 
-/* Adds the queens that the others know. */
+/* Adds to the survey the leaders and peers that the answers so far have named. */
 static void add_known_queens(struct survey *survey)
 {
     for (size_t i = 0; i < survey->count; i++) {

@@ -14,27 +14,30 @@
 
 struct survey_node {
     char address[HIVE_ADDRESS_BYTES];
-    /* The caller may set these two after survey_add. With a pid, answers of other processes are failures. */
+    /*
+     * The caller may set `name` and `pid` after survey_add. With a pid, an answer of another process is a
+     * failure.
+     */
     char name[HIVE_NAME_BYTES];
     pid_t pid;
     bool is_pending, is_answered;
     bool is_drone; /* a drone answered at this address */
     union {
-        struct health_report report; /* zeroed unless it answered */
+        struct health_report report; /* zeroed unless the node has answered */
         struct hive_health health;   /* short for report.health */
     };
-    char *json;        /* owned: the same as text */
-    char failure[160]; /* if it did not */
+    char *json;        /* owned; the answer as text */
+    char failure[160]; /* why the node has not answered */
 };
 
-/* Set the first four members, and zero the rest. */
+/* The caller sets the first four members, and zeroes the rest. */
 struct survey {
     int64_t timeout_ms;
     /* The answers include the list of drones. */
     bool with_drones;
-    /* Must outlive the survey. NULL: it makes one of its own. */
+    /* The HTTP client, which must outlive the survey. If it is NULL, the survey creates its own. */
     struct hive_http_client *client;
-    /* NULL: GET /healthz. */
+    /* The function that requests a node's health, or NULL for GET /healthz. */
     hive_health_getter *get_health;
 
     struct hive_session *session; /* owned; for `get_health` */
@@ -43,37 +46,51 @@ struct survey {
     size_t count;
 };
 
-/* Sends the request to this address, unless the survey has it already. */
+/*
+ * Requests the health of the node at this address, unless the survey has that node already. Returns its
+ * entry.
+ */
 struct survey_node *survey_add(struct survey *survey, const char *address);
 
-/* Not all nodes have answered or failed yet. For callers that run the client themselves. */
+/*
+ * Returns true if some node has neither answered nor failed yet. This is for callers that run the HTTP client
+ * themselves.
+ */
 bool survey_is_pending(const struct survey *survey);
 
-/* Runs the client until they have. */
+/* Runs the HTTP client until all nodes of the survey have answered or failed. */
 void survey_wait(struct survey *survey);
 
-/* Surveys the queens of the target, and those that they know, with drones. Returns when that is complete. */
+/*
+ * Initializes `survey`, and surveys the queens of the target and all queens that these know, with their lists
+ * of drones. Blocks until the survey is complete.
+ */
 void survey_discover(const struct hive_target *target, int64_t timeout_ms, struct survey *survey);
 
-/* Keeps one entry for each queen of a complete survey. The user may know one by another address than the
- * cluster does: localhost, or a name that stands for all queens. If both answer, the cluster's is kept. */
+/*
+ * Removes duplicates from a complete survey, so that each queen has one entry. The user may know a queen by
+ * another address than the cluster does: localhost, or a name that stands for all queens. If both addresses
+ * answer, the cluster's is kept.
+ */
 void survey_merge(struct survey *survey);
 
-/* Abandons what is pending, and zeroes the survey. */
+/* Abandons the pending requests, frees the survey's memory, and zeroes the survey. */
 void survey_finish(struct survey *survey);
 
-/* The leader with the highest term, or NULL. */
+/*
+ * Returns the node that reports to be the leader, or NULL. Of several, the one with the highest term counts.
+ */
 const struct survey_node *survey_leader(const struct survey *survey);
 
-/* The node that was asked at this address, or NULL. */
+/* Returns the entry of the node that was asked at this address, or NULL. */
 struct survey_node *survey_find(const struct survey *survey, const char *address);
 
-/* The queen reports this as its own address. */
+/* Returns true if the queen has answered and reports `address` as its own. */
 bool survey_is_known_as(const struct survey_node *queen, const char *address);
 
 bool survey_is_voter(const struct survey_node *queen);
 
-/* The number of voters that a queen knows, including itself. */
+/* Returns the number of voters that a queen knows, including itself if it is a voter. */
 size_t survey_voters(const struct survey_node *queen);
 
 #endif

@@ -22,7 +22,9 @@ const struct hive_json_field transfer_status_fields[] = {
     {0},
 };
 
-/* The signature covers the body, so unlike for an answer it cannot be part of the key. */
+/*
+ * The request's signature covers the body, so it cannot be part of the cipher's key, as it is for an answer.
+ */
 struct hive_cipher *transfer_cipher_create(const char *key, const char *target)
 {
     return hive_cipher_create(key, target, HIVE_CIPHER_FROM_CLIENT);

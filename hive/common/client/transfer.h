@@ -1,4 +1,6 @@
-/* The documents of /transfers, with which a drone sends or receives a lasting directory. Thread-safe. */
+/*
+ * The documents of /transfers, with which a drone sends or receives a service's data directory. Thread-safe.
+ */
 #ifndef CLIENT_TRANSFER_H
 #define CLIENT_TRANSFER_H
 
@@ -15,9 +17,12 @@
 struct transfer_order {
     char directory[TRANSFER_NAME_BYTES];
     bool is_incoming;
-    /* It replaces an unfinished transfer with this name and direction; or empty. */
+    /* The transfer's name, or empty. The transfer replaces an unfinished one with this name and direction. */
     char name[TRANSFER_NAME_BYTES];
-    /* The drone itself unpacks the outgoing archive into this directory; or empty. Clients cannot set it. */
+    /*
+     * The directory into which the drone itself unpacks the outgoing archive, or empty. Clients cannot set
+     * it.
+     */
     char clone[TRANSFER_NAME_BYTES];
     /* Unless it is 0, `clone` exists with this generation, and is only compared with `directory`. */
     uint64_t compared_generation;
@@ -34,7 +39,7 @@ enum transfer_state {
 struct transfer_status {
     char id[HIVE_ID_BYTES];
     enum transfer_state state;
-    /* Of the files: how much was read for the checksum, and their size if that is known. */
+    /* How many bytes of the files were read for the checksum, and their total size if that is known. */
     int64_t checked_bytes, total_bytes;
     /* The archive has a checksum. */
     bool has_checksum;
@@ -43,7 +48,10 @@ struct transfer_status {
 
 extern const struct hive_json_field transfer_order_fields[], transfer_status_fields[];
 
-/* For the body of a signed request with a part. `target` is its path and query. */
+/*
+ * Creates the cipher for the body of a signed request that carries one part of a transfer. `target` is the
+ * path and query of the request.
+ */
 struct hive_cipher *transfer_cipher_create(const char *key, const char *target);
 
 #endif
