@@ -19,7 +19,10 @@
 /* The configuration is saved after this time without a key, since a busy disk can take long. */
 #define SAVE_MS 1000
 
-/* With many answers under way, they are handled in groups: each look at all connections takes time. */
+/*
+ * With more than CROWD requests under way, answers are handled in groups, NAP_MS apart, because each look at
+ * all connections takes time.
+ */
 #define CROWD  8
 #define NAP_MS 5
 
@@ -30,9 +33,9 @@
 #define REPEAT_MS 50  /* the same key was not pressed within this time before */
 #define DOUBLE_MS 500 /* between the two clicks of a double click */
 
-#define KEYS_MS         100 /* of handling keys between two frames */
+#define KEYS_MS         100 /* the longest time spent on keys between two frames */
 #define GATHER_MS       20  /* one frame shows all answers that arrive within this time */
-#define GATHER_EAGER_MS 4   /* the same right after an action */
+#define GATHER_EAGER_MS 4   /* replaces GATHER_MS right after an action */
 
 struct live {
     struct app *app;
@@ -43,14 +46,14 @@ struct live {
     bool is_urgent;
     /* Something moved in the last frame. */
     bool is_moving;
-    /* 0: nothing new to show. */
+    /* When the first answer arrived that is not shown yet, or 0 if there is none. */
     int64_t news_since_ms;
-    /* The end of a status that is shown in the past, where the model's time stands still. */
+    /* When the status message ends if the screen shows the past, where the model's time stands still. */
     int64_t status_until_ms;
     int64_t frames;
-    /* When to save the configuration; 0: it has not changed. */
+    /* When to save the configuration, or 0 if it has not changed. */
     int64_t save_at_ms;
-    /* The last frame, for clicks. */
+    /* The last frame, which is kept to find what a click has hit. */
     struct cells shown;
     int last_key;
     int64_t last_key_ms;
@@ -68,8 +71,10 @@ static void drop_early_keys(struct live *live)
         live->is_urgent |= key == KEYS_RESIZE;
 }
 
-/* Sends the last frame. A question counts as shown once the terminal has taken a frame with it. Early keys
- * are dropped before that, because afterwards the answer may already be among them. */
+/*
+ * Sends the last frame to the terminal. A question counts as shown once the terminal has taken a frame with
+ * it. Early keys are dropped before that, because afterwards the answer may already be among them.
+ */
 static void send_frame(struct live *live)
 {
     bool is_current = !live->is_urgent; /* no key was pressed since the frame was drawn */
@@ -103,8 +108,10 @@ static void show(struct live *live)
     screen_show(&live->shown);
 }
 
-/* Draws a frame if it is due and the terminal has taken the one before. Returns the milliseconds until it is
- * due, or -1. */
+/*
+ * Draws a frame if one is due and the terminal has taken the one before. Returns the milliseconds until a
+ * frame is due, or -1 if no frame is waiting for its time.
+ */
 static int show_when_due(struct live *live)
 {
     struct app *app = live->app;
@@ -125,7 +132,7 @@ static int show_when_due(struct live *live)
     return -1;
 }
 
-/* Until the next frame of an election that moves. */
+/* Returns the milliseconds until the next frame of an animation is due, or INT_MAX if nothing moves. */
 static int motion_wait_ms(const struct live *live)
 {
     const struct app *app = live->app;
@@ -149,7 +156,7 @@ static unsigned take_mouse(struct live *live)
     const struct cell *cell =
         screen_mouse(&column, &row, &wheel) ? cells_at(&live->shown, column, row) : NULL;
     bool is_second = live->click_ms && now_ms - live->click_ms < DOUBLE_MS && column == live->click_column &&
-                     row == live->click_row; /* it was meant for what was there before */
+                     row == live->click_row; /* such a click was meant for what was there before */
     if (!cell || (is_second && !wheel))
         return REACTION_NONE;
     unsigned reactions = input_mouse(ui, playback_model(&live->app->playback), cell->tag, wheel);
@@ -161,7 +168,10 @@ static unsigned take_mouse(struct live *live)
     return reactions;
 }
 
-/* The key would answer a question, but was not pressed on purpose. The question stays open. */
+/*
+ * Returns true if the key must be ignored because it would answer a question, but was not pressed on purpose.
+ * The question stays open.
+ */
 static bool is_accident(struct live *live, int key)
 {
     struct ui *ui = &live->app->ui;
@@ -204,7 +214,7 @@ static void use_config(struct app *app, const struct app_options *options)
     palette_choose(app->ui.theme);
 }
 
-/* Ends a status in time, even if the time that is shown stands still. */
+/* Clears the status message when its time is up, even if the time that is shown stands still. */
 static void expire_status(struct live *live)
 {
     struct app *app = live->app;
@@ -300,7 +310,9 @@ static void take_key(struct live *live, int key)
         app_switch(app, app->ui.request.text);
 }
 
-/* True: more may be waiting, but a frame is due first. */
+/*
+ * Handles the waiting keys for up to KEYS_MS. Returns true if the time ran out, so more keys may be waiting.
+ */
 static bool take_keys(struct live *live)
 {
     int64_t until_ms = hive_clock_monotonic_ms() + KEYS_MS;
@@ -323,7 +335,10 @@ static void wait_for_anything(struct live *live, int timeout_ms)
         live->is_over = true; /* the terminal is gone */
 }
 
-/* The screen covers what the launcher has printed about this, so it stays until the first key. */
+/*
+ * Shows a warning if other clusters run on this machine. The screen covers what the launcher has printed
+ * about them, so the warning stays until the first key.
+ */
 static void warn_of_other_clusters(struct app *app)
 {
     char text[CLUSTERS_TEXT_BYTES];

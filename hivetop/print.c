@@ -31,8 +31,11 @@ static bool all_were_polled(const struct model *model)
     return true;
 }
 
-/* 0 if the cluster is well, or need not be. A start or a change is awaited, but is no failure in the end:
- * monitoring would report each update and each backup. */
+/*
+ * Returns HIVE_EXIT_OK if the cluster is well or the options do not require that; otherwise sets `error` and
+ * returns HIVE_EXIT_CONFLICT. A start or a change under way fails only unless `is_final`: it is awaited, but
+ * monitoring must not report each update and each backup.
+ */
 static enum hive_exit check_well(const struct model *model, const struct app_options *options, bool is_final,
                                  struct hive_error *error)
 {
@@ -49,8 +52,10 @@ static enum hive_exit check_well(const struct model *model, const struct app_opt
     return HIVE_EXIT_CONFLICT;
 }
 
-/* Further polls may supply what is missing: a login is under way, a member is catching up, or the leader may
- * still receive from nodes that do not answer us. */
+/*
+ * Returns true if further polls may supply what is missing: a login is under way, a member is catching up, or
+ * the leader may still receive from nodes that do not answer hivetop.
+ */
 static bool expects_evidence(const struct model *model, const struct summary *summary)
 {
     for (size_t i = 0; i < model->queen_count; i++) {
@@ -138,7 +143,10 @@ static void wait_for_next_frame(struct app *app)
     }
 }
 
-/* Scripts see a safety violation in the exit status. */
+/*
+ * Returns true and sets `error` if the checks have found a safety violation. Scripts see that in the exit
+ * status.
+ */
 static bool is_broken(const struct app *app, struct hive_error *error)
 {
     const struct checks *checks = &playback_model(&app->playback)->checks;

@@ -28,7 +28,7 @@ static void add_event(const struct pending_write *write, enum hive_event_kind ki
     poller_speed_up(poller, poller->model->now_ms);
 }
 
-/* The known queen that a redirect names, or NULL. */
+/* Returns the known queen that the Location header of a redirect names, or NULL. */
 static const struct node *find_target(const struct model *model, const char *location)
 {
     char address[HIVE_ADDRESS_BYTES];
@@ -85,7 +85,10 @@ static void send_request(struct pending_write *write)
     hive_http_client_start(poller->client, &request, take_answer, write);
 }
 
-/* The queens also report the writes of other dashboards, so a number is not used twice. */
+/*
+ * Returns the value for the next write: one more than the highest in the story. The queens also report the
+ * writes of other dashboards, so a number is not used twice.
+ */
 static uint64_t next_value(const struct hive_story *story)
 {
     uint64_t value = 0;

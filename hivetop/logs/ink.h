@@ -6,12 +6,12 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* A hue is 1 (red) to 6 (cyan), as in ECMA-48; 0: none. */
+/* A colour. A hue is 1 (red) to 6 (cyan) as in ECMA-48, or 0 for the terminal's own colour. */
 struct ink {
     uint8_t front : 3, back : 3, is_bold : 1;
 };
 
-/* Applies the parameters of "ESC [ PARAMETERS m". */
+/* Changes `ink` as the escape sequence "ESC [ PARAMETERS m" would change the colours of a terminal. */
 void ink_change(struct ink *ink, const char *parameters, size_t bytes);
 
 #endif

@@ -12,7 +12,7 @@
 #include "hive/log.h"
 #include "hive/memory.h"
 
-/* "task-12: ...", as drones print the output of tasks. */
+/* Returns true if the line begins like "task-12: ...", which is how drones print the output of tasks. */
 static bool is_output(const char *data, size_t bytes)
 {
     static const char prefix[] = "task-";
@@ -24,8 +24,10 @@ static bool is_output(const char *data, size_t bytes)
     return at < bytes && data[at] == ':';
 }
 
-/* The last character of the sequence that begins with the escape character at `at`: a colour, a title, or
- * what else is meant for a terminal (ECMA-48). */
+/*
+ * Returns the position of the last character of the escape sequence that begins at `at`. The sequence is a
+ * colour, a title, or anything else that is meant for a terminal (ECMA-48).
+ */
 static size_t end_of_sequence(const struct hive_buffer *text, size_t at)
 {
     size_t end = at + 1;
@@ -43,8 +45,11 @@ static size_t end_of_sequence(const struct hive_buffer *text, size_t at)
     return end;
 }
 
-/* Leaves what a terminal would show: of a progress bar, only its last state. `inks` is empty, or has room
- * for the colour of each byte. */
+/*
+ * Removes escape sequences and control characters from `text`, and leaves what a terminal would show: of a
+ * progress bar, only its last state. `ink` follows the changes of colour. `inks` is empty, or has room for
+ * the colour of each byte and receives it.
+ */
 static void drop_control(struct hive_buffer *text, struct hive_buffer *inks, struct ink *ink)
 {
     static_assert(sizeof *ink == 1, "both buffers have the same indexes");

@@ -10,11 +10,13 @@
 #include "logs/ink.h"
 
 struct message {
-    /* Not owned. */
+    /* The file that the line is from. Not owned. */
     struct message_file *file;
-    /* The place in the file; never reused. */
+    /* The line's place in the order of the file. A number is never reused. */
     int64_t serial;
-    /* Unix time. A line without one has the time at which it was read, or 0 if it was there already. */
+    /*
+     * The Unix time. A line without a time has the time at which it was read, or 0 if it was there already.
+     */
     int64_t time_ms;
     /* The time by which lines are sorted; never decreases within a file. */
     int64_t order_ms;
@@ -24,9 +26,15 @@ struct message {
     /* The serial of the filter that `is_match` is the result of. */
     unsigned filtered;
     bool is_match;
-    /* The rows that it takes if it is wrapped at `wrap_columns`, which is 0 until they are counted. */
+    /*
+     * The number of rows that the line takes if it is wrapped at `wrap_columns`, which is 0 until they are
+     * counted.
+     */
     int wrap_rows, wrap_columns;
-    /* The colour of each byte of `text`, stored behind it; NULL: it has none. And the colour at its end. */
+    /*
+     * The colour of each byte of `text`, stored behind it, or NULL without colours; and the colour at its
+     * end.
+     */
     const struct ink *inks;
     struct ink last_ink;
     /* The line without time, level and control characters. */
@@ -34,15 +42,15 @@ struct message {
 };
 
 struct message_origin {
-    /* The output of a program, and its colour at the beginning of the line. */
+    /* Whether the line is the output of a program, and the colour at the beginning of the line. */
     bool is_plain;
     struct ink ink;
-    /* Otherwise the log of this node, and the names of the others (or NULL). */
+    /* For a log: the node that has written it, and the names of the other nodes (or NULL). */
     const char *node;
     const struct log_names *names;
 };
 
-/* Makes a message of a line without its end. The caller frees it. */
+/* Parses one line, without its line end, into a new message. The caller frees the message. */
 struct message *message_parse(const char *data, size_t bytes, const struct message_origin *origin);
 
 #endif

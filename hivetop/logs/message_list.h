@@ -10,35 +10,40 @@ struct message_filter {
     /* The lowest level. Lines without a level always match: they can show how a process died. What tasks
      * print counts as information. */
     int level;
-    /* Unique for each filter, from 1. */
+    /* A number from 1 on that is unique for each filter. */
     unsigned serial;
 };
 
 struct message_list {
-    /* Owned, without the messages; sorted by time, then file, then place in the file. */
+    /*
+     * All lines, sorted by time, then file, then place in the file. The array is owned; the messages are not.
+     */
     struct message **all;
     size_t all_count, all_capacity;
     /* all[0, unfiltered) must still be filtered. */
     size_t unfiltered;
-    /* Owned: [first, last) are the matches, in the same order. */
+    /* The matching lines [first, last), in the same order. The array is owned. */
     struct message **shown;
     size_t first, last, capacity;
 };
 
 void message_list_finish(struct message_list *list);
 
-/* Takes all lines of these files, unfiltered. */
+/* Replaces the contents of the list by all lines of these files, sorted but not yet filtered. */
 void message_list_rebuild(struct message_list *list, struct message_file *const *files, size_t count);
 
-/* Starts filtering again, from the newest line. */
+/* Discards the matches, so that message_list_filter starts again from the newest line. */
 void message_list_restart(struct message_list *list);
 
 void message_list_add(struct message_list *list, struct message *line, const struct message_filter *filter);
 
-/* Filters up to `lines` lines. False: all lines are filtered. */
+/*
+ * Applies the filter to up to `lines` further lines, from new to old. Returns true if lines are left to
+ * filter.
+ */
 bool message_list_filter(struct message_list *list, const struct message_filter *filter, size_t lines);
 
-/* The index of the first match at this time or later. */
+/* Returns the index in `shown` of the first match at this time or later, or `last` if there is none. */
 size_t message_list_at(const struct message_list *list, int64_t order_ms);
 
 #endif

@@ -8,14 +8,17 @@
 
 #define PATTERN_BYTES 128
 
-/* Text in any case; "~" starts a regular expression, "!" inverts the match. */
+/*
+ * A pattern matches text regardless of case. A leading "~" starts a regular expression; "!" inverts the
+ * match.
+ */
 struct pattern {
-    /* As typed; empty: everything matches. */
+    /* The pattern as it was typed. An empty pattern matches everything. */
     char source[PATTERN_BYTES];
-    /* Without the prefixes. */
+    /* The part of `source` after the prefixes. */
     const char *text;
     bool is_inverted, is_expression;
-    /* Why nothing can match; NULL: the pattern is valid. */
+    /* Why the pattern is invalid and matches nothing, or NULL if it is valid. */
     const char *problem;
     bool is_compiled;
     regex_t compiled;
@@ -24,13 +27,16 @@ struct pattern {
     bool has_anchored;
 };
 
-/* Call after each change of `source`. */
+/* Prepares the pattern for matching, or sets its `problem`. Call this after each change of `source`. */
 void pattern_compile(struct pattern *pattern);
 void pattern_finish(struct pattern *pattern);
 
 bool pattern_matches(const struct pattern *pattern, const char *text);
 
-/* The first match from `from` on, as byte offsets; inversion is ignored. False: there is none. */
+/*
+ * Finds the first match in `text` from the offset `from` on, and sets `start` and `end` to its byte offsets.
+ * Inversion is ignored. Returns false if there is no match.
+ */
 bool pattern_find(const struct pattern *pattern, const char *text, size_t from, size_t *start, size_t *end);
 
 #endif

@@ -6,11 +6,12 @@
 
 #include "model/model_private.h"
 
-#define UNOBSERVED_MS 2000 /* between two answers; a shorter time takes no room on the screen */
+/* A longer time between two answers is a gap; a shorter one takes no room on the screen. */
+#define UNOBSERVED_MS 2000
 
 const char *const condition_names[] = {"new", "starting", "up", "silent", "paused", "down"};
 
-/* According to the launcher. */
+/* Returns true if the launcher reports that the node's process has stopped or died. */
 bool node_has_ended(const struct node *node)
 {
     return node->is_supervised && (node->state == HIVE_NODE_STOPPED || node->state == HIVE_NODE_DEAD);
@@ -112,7 +113,10 @@ void node_reason(const struct node *node, char *text, size_t bytes)
 
 /* ---- events ---- */
 
-/* Another process means a restart, even if no poll saw the node down. */
+/*
+ * Adds the event that a node is up or answers again. Another process means a restart, even if no poll saw the
+ * node down.
+ */
 static void report_up(struct model *model, const struct node *node, enum condition before)
 {
     struct events *events = &model->events;
@@ -130,8 +134,10 @@ static void report_up(struct model *model, const struct node *node, enum conditi
                    node->name);
 }
 
-/* The launcher reports that it has paused, resumed or ended the node. If the node has died, its last message
- * says more. */
+/*
+ * Returns true if the launcher's events already report this change of condition: the launcher has paused,
+ * resumed or ended the node. A death does not count, since the node's last message says more.
+ */
 static bool is_reported(const struct model *model, const struct node *node, enum condition before)
 {
     return model->has_launcher_events && model->has_launcher && node->is_supervised &&
@@ -180,8 +186,11 @@ void model_forget_action(struct node *node)
     node->action_is_done = false;
 }
 
-/* When the node got its present condition. The launcher knows when it stopped or paused a process, and when
- * the process ended. Otherwise, a node that does not answer was well until its last answer. */
+/*
+ * Returns the Unix time at which the node got its present condition. The launcher knows when it stopped or
+ * paused a process, and when the process ended. Otherwise, a node that does not answer was well until its
+ * last answer.
+ */
 static int64_t find_since(const struct model *model, const struct node *node)
 {
     bool is_known = node->is_supervised && node->changed_ms && node->changed_ms < model->unix_ms;

@@ -8,19 +8,21 @@
 #include "model/model.h"
 
 struct last_election {
-    /* Its first lanes are the model's queens, in their order. Without steps, none is known. */
+    /*
+     * The election. Its first lanes are the model's queens, in their order. It has no steps if none is known.
+     */
     struct election election;
-    /* Its lanes begin in the same way. At most one of the two has steps. */
+    /* The write, whose lanes begin in the same way. At most one of the two diagrams has steps. */
     struct write_diagram write;
     /* If the queens report no events: the changes of role that were seen. */
     struct hive_story observed;
 };
 
-/* The model must not change until last_election_finish. */
+/* Finds the election or the write to show. The model must not change until last_election_finish. */
 void last_election_init(struct last_election *last, const struct model *model);
 void last_election_finish(struct last_election *last);
 
-/* The name of a queen in sentences and frames: short, and unlike the others. */
+/* Writes the name that a queen has in the diagram and its sentences: short, and unlike the other names. */
 void last_election_name(const struct model *model, const struct node *queen, char name[HIVE_NAME_BYTES]);
 
 #endif

@@ -11,7 +11,7 @@
 
 void model_report(const struct model *model, const struct update *update);
 
-/* Another queen leads a newer term. */
+/* Returns true if a queen that is up leads a later term than `term`. */
 bool model_has_newer_leader(const struct model *model, uint64_t term);
 
 /* ---- conditions.c ---- */
@@ -20,21 +20,32 @@ bool model_was_killed(int exit_status);
 
 void model_forget_action(struct node *node);
 
-/* If the queen seemed to be up for long without an answer, as while hivetop was suspended, nothing is known
- * of that time. Call this when it turns out that its process has ended at some moment since. */
+/*
+ * Marks a queen's timeline as unknown since its last answer, if the queen seemed to be up for long without an
+ * answer, as while hivetop was suspended. Call this when it turns out that the queen's process has ended at
+ * some moment since.
+ */
 void model_mark_unobserved(struct model *model, const struct node *node);
 
-/* Its last answer is that old. */
+/* Returns true if the node's last answer is so old that the time since counts as unobserved. */
 bool model_has_gap(const struct model *model, const struct node *node);
 
-/* Something about the node has changed: updates its condition. */
+/*
+ * Derives the node's condition anew, and records a change in the events and the timeline. Call this whenever
+ * something about the node has changed.
+ */
 void model_update_condition(struct model *model, struct node *node);
 
-/* A poll failed before it was known how the process had ended. */
+/*
+ * Replaces the event that a node went down by one with the real cause and time. Call this if a poll failed
+ * before it was known how the process had ended.
+ */
 void model_explain_end(struct model *model, struct node *node);
 
-/* The last answer says nothing about the present, since the process was stopped or replaced. Until the
- * next answer, the node counts as one that missed a poll. */
+/*
+ * Marks the node's last answer as outdated, since its process was stopped or replaced. Until the next answer,
+ * the node counts as one that missed a poll.
+ */
 void model_expire_answer(struct node *node);
 
 /* ---- observed.c ---- */
@@ -44,14 +55,19 @@ void model_observe(struct model *model, struct node *node, const struct health_r
 
 /* ---- story.c ---- */
 
-/* That no candidate won an election, or that the events of the winner are lost, is known only from the events
- * of all queens. */
+/*
+ * Adds the events that no queen reports: that nobody won a term, or that a queen won whose own events are
+ * lost. These follow only from the events of all queens, so nothing is added until all of those have arrived.
+ */
 void model_settle_story(struct model *model);
 
 void model_take_launcher_events(struct model *model, const struct hive_cluster_file *cluster_file);
 
-/* Role changes that the last answer did not have yet, also those between two polls. A pre-vote that is
- * repeated in the same term is one event. */
+/*
+ * Adds events for the role changes in `health` that the node's last answer did not have, also those between
+ * two polls. A pre-vote that is repeated in the same term is one event. Does nothing for a queen that reports
+ * events.
+ */
 void model_report_transitions(struct model *model, const struct node *node, const struct hive_health *health);
 
 #endif

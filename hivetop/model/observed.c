@@ -56,7 +56,10 @@ static void observe_warnings(struct model *model, const struct node *node, const
             ADD(EVENT_GOOD, EVENT_OTHER, "%s has ended", before->warnings[i].detail);
 }
 
-/* If their number is the same, a member has only got another address. */
+/*
+ * Adds an event for each member that was added or removed since the node's last answer. If the number of
+ * members is the same, a member has only got another address.
+ */
 static void observe_members(struct model *model, const struct node *node, const struct hive_health *now)
 {
     bool has_grown = now->peer_count > node->health.peer_count;
@@ -77,7 +80,8 @@ void model_observe(struct model *model, struct node *node, const struct health_r
     const struct hive_health *health = &report->health;
     if (!health->transition_count)
         observe_role(model, node, health);
-    if (health->raft_state != HIVE_RAFT_LEADER) /* all nodes report the rest */
+    /* All nodes report the rest, so only the leader's answers are compared. */
+    if (health->raft_state != HIVE_RAFT_LEADER)
         return;
     if (report->parts.alarms.state == FACT_OBSERVED)
         observe_warnings(model, node, health);

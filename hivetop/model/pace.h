@@ -9,14 +9,14 @@
 
 enum pace_state {
     PACE_UNMEASURED,
-    PACE_UNPROVEN, /* it has not reached its first goal yet */
+    PACE_UNPROVEN, /* the member has not reached its first goal yet */
     PACE_KEEPS_UP,
-    PACE_LAGS, /* until it reaches a goal in time */
+    PACE_LAGS, /* it has missed a goal, and has reached none in time since */
 };
 
 struct pace {
     enum pace_state state;
-    /* The index that it has to reach, and since when (monotonic). */
+    /* The index that the member has to reach, and since when (monotonic). */
     uint64_t goal;
     int64_t since_ms;
     bool is_overdue;

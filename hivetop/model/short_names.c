@@ -4,7 +4,11 @@
 
 #include "model/model.h"
 
-/* No other name has these bytes at its end, at its start, or for a middle part, anywhere. */
+/*
+ * Returns true if the `bytes` at offset `at` of the node's name tell it from all other nodes. A suffix is
+ * compared with the ends of the other names, a prefix with their starts, and a middle part with any place in
+ * them.
+ */
 static bool is_unique(const struct model *model, const struct node *node, size_t at, size_t bytes)
 {
     const char *part = node->name + at;

@@ -10,7 +10,7 @@
 #define WRITES_KEPT  4
 #define ENTRIES_KEPT 32 /* more writes than the picture of the logs has room for */
 
-/* How an event is shown; without a row, it is a step of an election. */
+/* How each kind of event is shown. A kind without a row is shown as a step of an election. */
 static const struct {
     bool is_shown;
     enum event_level level;
@@ -39,7 +39,10 @@ static const struct {
     [HIVE_EVENT_WRITE_UNKNOWN] = {true, EVENT_WARNING, EVENT_OTHER, ACTION_NONE},
 };
 
-/* The event separates these nodes from all others. A long list of the others may lack its last drones. */
+/*
+ * Returns true if the event separates the nodes in the list `side` from all others. The event's list of the
+ * others may lack its last drones if it is long.
+ */
 static bool is_partition(const struct model *model, const struct hive_event *event, const char *side)
 {
     for (size_t i = 0; i < model->node_count; i++) {
@@ -64,7 +67,10 @@ static bool is_own_link_action(const struct model *model, const struct hive_even
            strcmp(own->other, event->peer) == 0;
 }
 
-/* True if the user's last action has caused the event. It causes only one: the next is another program's. */
+/*
+ * Returns true if the user's last action has caused the event, and then forgets the action. An action causes
+ * only one event: the next such event is another program's.
+ */
 static bool claim_event(struct model *model, const struct hive_event *event)
 {
     enum action_kind action = looks[event->kind].action;
@@ -90,7 +96,10 @@ static void use_name(const struct model *model, char address[HIVE_EVENT_NODES_BY
         snprintf(address, HIVE_EVENT_NODES_BYTES, "%.*s", HIVE_EVENT_NODES_BYTES - 1, node->name);
 }
 
-/* After an election, any follower can be a moment behind. Only one that was started later is news. */
+/*
+ * Returns true if the event says that a follower has caught up which was started after the leader's election.
+ * Only that is news, since any follower can be a moment behind after an election.
+ */
 static bool has_caught_up_after_start(const struct hive_story *story, const struct hive_event *event)
 {
     if (event->kind != HIVE_EVENT_CAUGHT_UP)
@@ -99,8 +108,11 @@ static bool has_caught_up_after_start(const struct hive_story *story, const stru
     return start && story_last_before(story, start, HIVE_EVENT_LEADER, event->node, event->term);
 }
 
-/* The death and the return of a node are reported as changes of its condition (see is_reported), unless they
- * were over before the first poll: `is_missed`. */
+/*
+ * Adds an event of the story to the model's list of events for the screen. The death and the return of a node
+ * are reported as changes of its condition instead (see is_reported in conditions.c), unless `is_missed` says
+ * that they were over before the first poll.
+ */
 static void show_event(struct model *model, const struct hive_event *event, bool is_missed)
 {
     char text[EVENT_TEXT_BYTES];
@@ -124,7 +136,10 @@ static void show_event(struct model *model, const struct hive_event *event, bool
         events_add_from_story(&model->events, event, level, kind, text);
 }
 
-/* The queen has answered since, and has no events that are not taken yet. */
+/*
+ * Returns true if no events of the queen up to `time_us` are still to come: it is not up, reports no events,
+ * or has answered since and has no events that are not taken yet.
+ */
 static bool is_heard(const struct model *model, const struct node *node, int64_t time_us)
 {
     int64_t answered_ms = model->unix_ms - (model->now_ms - node->answered_ms);
@@ -145,8 +160,11 @@ void model_settle_story(struct model *model)
     model->has_open_story = false;
 }
 
-/* A write has dozens of events, which must not displace those of elections. The event of the leader that has
- * appended the write stays longer, since it names the entry in the picture of the logs. */
+/*
+ * Removes the events of old writes from the story when the write of `value` begins. A write has dozens of
+ * events, which must not displace those of elections. The event of the leader that has appended a write stays
+ * longer, since it names the entry in the picture of the logs.
+ */
 static void forget_old_writes(struct hive_story *story, uint64_t value)
 {
     size_t end = 0, kept = 0;
@@ -184,7 +202,7 @@ void model_take_story(struct model *model, struct node *node, const struct hive_
     for (size_t i = 0; i < count; i++)
         add_to_story(model, &events[i], false);
     if (count == 1 && events->kind >= HIVE_EVENT_WRITE_SENT)
-        return; /* the dashboard's own */
+        return; /* the event is the dashboard's own */
     node->events_taken = count > 0 ? events[count - 1].number : 0;
     if (node->events_taken < node->health.last_event) /* some were lost, or not understood */
         node->events_taken = node->health.last_event;
@@ -199,7 +217,7 @@ uint64_t model_launcher_events_taken(const struct model *model, const struct hiv
                                                : model->launcher_events_taken;
 }
 
-/* The node of this event was started with it, or later. */
+/* Returns true if the launcher's event number `at`, or a later one, starts the node of that event. */
 static bool has_returned(const struct hive_cluster_file *cluster_file, size_t at)
 {
     const struct hive_event *events = cluster_file->events;
@@ -267,7 +285,7 @@ static void report_transition(struct model *model, const struct node *node, cons
 void model_report_transitions(struct model *model, const struct node *node, const struct hive_health *health)
 {
     for (size_t i = 0; i < health->transition_count && !health->last_event;
-         i++) { /* else, see model_take_story */
+         i++) { /* queens with events go through model_take_story */
         if (!node->has_health || !has_transition(&node->health, &health->transitions[i]))
             report_transition(model, node, health, i);
     }

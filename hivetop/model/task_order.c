@@ -10,7 +10,7 @@ static size_t program_count(const struct node *node)
     return node->condition == CONDITION_UP ? node->usage.last.program_count : 0;
 }
 
-/* NULL: it is not listed, or has ended since it was measured. */
+/* Returns the task of a measured program, or NULL if the task is not listed or has ended since. */
 static struct task *task_of(const struct task_list *list, const struct hive_program_usage *program)
 {
     struct task *task = task_list_find(list, task_number(program->id));
@@ -74,7 +74,10 @@ static int compare_number(const void *number, const void *task)
     return (wanted < own) - (wanted > own);
 }
 
-/* Rounded, so that idle programs keep their places. */
+/*
+ * Returns the figure by which a task is sorted in this order, or 0 if it has none. The figure is rounded, so
+ * that idle programs keep their places.
+ */
 static uint64_t weight_of(const struct task *task, enum task_order order)
 {
     if (order == TASKS_BY_AGE || !task->usage.has_cpu)

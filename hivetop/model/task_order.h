@@ -11,14 +11,17 @@
 enum task_order { TASKS_BY_AGE, TASKS_BY_CPU, TASKS_BY_MEMORY, TASK_ORDERS };
 extern const char *const task_order_names[TASK_ORDERS];
 
-/* Sets `usage` of all tasks to what their drones report. A service has the sum of its instances. */
+/* Sets `usage` of all tasks to what their drones report. A service gets the sum of its instances. */
 void task_order_measure(struct task_list *list, const struct model *model);
 
-/* The same for the history of one task. */
+/* Returns the usage history of the task with this number. A service gets the sum of its instances. */
 struct usage_history task_order_history(const struct task_list *list, const struct model *model,
                                         uint64_t number);
 
-/* Sorts `shown`, which has the newest first, and sets `is_nested` and `is_new`. */
+/*
+ * Sorts the tasks in `shown` by `order`, with instances under their service, and sets their `is_nested` and
+ * `is_new`. On entry, `shown` must have the newest task first.
+ */
 void task_order_arrange(struct task **shown, size_t count, enum task_order order);
 
 #endif

@@ -23,7 +23,10 @@ double usage_at(const struct usage_history *history, enum usage_figure figure, i
     return history && age >= 0 && age < history->count ? (double)history->samples[age][figure] : -1;
 }
 
-/* `before` may be NULL. Without a step, the newest sample is replaced. */
+/*
+ * Returns the history `before`, shifted by `steps` samples, with `now` as its newest sample. If `steps` is 0,
+ * the newest sample is replaced. `before` may be NULL.
+ */
 static struct usage_history advance(const struct usage_history *before, int steps,
                                     const struct hive_usage *now)
 {

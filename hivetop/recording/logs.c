@@ -1,4 +1,7 @@
-/* A replay makes files of them again, so that they are shown and searched like those of a live cluster. */
+/*
+ * Copies log files into a recording. A replay makes files of them again, so that they are shown and searched
+ * like those of a live cluster.
+ */
 #include "recording/logs.h"
 
 #include <stdio.h>
@@ -30,7 +33,9 @@ static void copy_rest(struct log_copier *copier, struct copied_log *log, const c
     hive_buffer_finish(&piece);
 }
 
-/* A log that was full has become PATH.old. */
+/*
+ * Copies PATH.old into the recording as the beginning of the log PATH. A log that was full has got that name.
+ */
 static void copy_old(struct log_copier *copier, const char *path, int64_t time_ms, struct hive_buffer *lines)
 {
     struct copied_log old = {0};
@@ -69,7 +74,7 @@ void log_copier_finish(struct log_copier *copier)
         hive_log_reader_finish(&copier->logs[--copier->count].reader);
 }
 
-/* `count` if there is none of that name. */
+/* Returns the index of the log with this name, or `logs->count` if there is none. */
 static size_t find(const struct recorded_logs *logs, const char *name)
 {
     size_t at = 0;

@@ -16,7 +16,9 @@
 #include "recording/logs.h"
 #include "recording/recording.h"
 
-/* How long to wait for the reader of a pipe, while recording and at the end; and what is kept for it. */
+/*
+ * How long to wait for the reader of a pipe, while recording and at the end, and how much is buffered for it.
+ */
 #define PIPE_WAIT_MS  10
 #define LAST_WAIT_MS  5000
 #define BACKLOG_BYTES ((size_t)64 * 1024 * 1024)
@@ -25,15 +27,18 @@
  * last half line. */
 struct recorder {
     int file;
-    /* Why the recording has ended; 0: it has not. */
+    /* The errno that has ended the recording, or 0. */
     int error_number;
     char *path;
     struct recording_writer writer;
     struct log_copier logs;
 };
 
-/* Readable by the user alone, since a recording has all answers of the cluster. Devices and pipes are
- * allowed, except disks. What is in a file is kept: it may be the recording of a crash. */
+/*
+ * Opens the file for a recording, and returns its descriptor or a negative errno. A new file is readable by
+ * the user alone, since a recording has all answers of the cluster. Pipes and devices are allowed, except
+ * disks. A file that is not empty is refused: it may be the recording of a crash.
+ */
 static int open_file(const char *path, struct hive_error *error)
 {
     struct stat status;
@@ -106,7 +111,7 @@ static void fail(struct recorder *recorder, int error_number)
     hive_buffer_finish(&recorder->writer.lines);
 }
 
-/* Writes lines until a pipe has taken nothing for `wait_ms`. */
+/* Writes the buffered lines until all are written, or a pipe has taken nothing for `wait_ms`. */
 static void write_lines(struct recorder *recorder, int wait_ms)
 {
     struct hive_buffer *lines = &recorder->writer.lines;

@@ -149,7 +149,10 @@ void recording_write_nodes(struct recording_writer *writer, const struct model *
     free(file.nodes);
 }
 
-/* The last answer as if it were the first one. */
+/*
+ * Records the node's present state: its last answer in full, as if it were the first one, its usage, the
+ * failed polls since, and whether it is stopped.
+ */
 static void write_answer(struct recording_writer *writer, const struct model *model, const struct node *node)
 {
     struct node unknown = *node;
@@ -173,7 +176,7 @@ static void write_answer(struct recording_writer *writer, const struct model *mo
         recording_write(writer, model, &(struct update){.kind = UPDATE_STOPPED, .node = node, .flag = true});
 }
 
-/* The events that this queen has reported so far. */
+/* Records the events that this queen has reported so far. */
 static void write_story(struct recording_writer *writer, const struct model *model, const struct node *node)
 {
     struct hive_event *events = hive_calloc(model->story.count + 1, sizeof *events);
