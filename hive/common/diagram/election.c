@@ -15,9 +15,9 @@ struct search {
     struct election *election;
     const struct hive_story *story;
     const struct hive_event *outcome;
-    /* The election lies between these; `end` is the first fault after a win. */
+    /* The election lies between these events. `end` is the first fault after a win. */
     const struct hive_event *begin, *end;
-    /* The leader before; or NULL. */
+    /* The event in which the previous leader was elected, or NULL. */
     const struct hive_event *predecessor;
 };
 
@@ -57,8 +57,11 @@ static bool is_of_candidacy(const struct election *election, const struct hive_e
            has_own_term(election, event);
 }
 
-/* The fault that has put the leader before out of reach, unless that has ended by `before`; or NULL. A leader
- * whose process has ended does not come back as the leader, so later faults do not matter. */
+/*
+ * Returns the fault that has put the previous leader out of reach, or NULL if there is none or it has ended
+ * by the event `before`. A leader whose process has ended does not come back as the leader, so later faults
+ * do not matter.
+ */
 static const struct hive_event *loss_of_predecessor(const struct search *search,
                                                     const struct hive_event *before)
 {
@@ -118,7 +121,7 @@ static struct election_step *find_step(const struct election *election, enum ele
     return NULL;
 }
 
-/* Valid until the next call. */
+/* Appends a step for the event, and returns it. The pointer is valid until the next call. */
 static struct election_step *add_step(struct election *election, enum election_step_kind kind,
                                       const struct hive_event *event, int candidate, lanes_set actors)
 {
@@ -133,7 +136,10 @@ static struct election_step *add_step(struct election *election, enum election_s
     return step;
 }
 
-/* A queen that has left the cluster since gets a lane, too. */
+/*
+ * Returns the lane of the queen `name`, or LANES_NONE for an empty name. A queen without a lane, such as one
+ * that has left the cluster since, gets a new one.
+ */
 static int lane_of(struct election *election, const char *name)
 {
     return name[0] ? lanes_lane(&election->lanes, name) : LANES_NONE;
@@ -185,8 +191,11 @@ static enum election_step_kind request_for(enum election_step_kind answer)
     return answer == ELECTION_VOTE || answer == ELECTION_REFUSAL ? ELECTION_CANDIDATE : ELECTION_PRE_VOTE;
 }
 
-/* An answer proves its request, and a received vote that it was cast, even if the other side's events have
- * ended with its process. */
+/*
+ * Adds the step for an answer to a pre-vote or a request for votes, and the step of the request if that is
+ * missing. An answer proves its request, and a received vote proves that it was cast, even if the other
+ * side's events were lost with its process.
+ */
 static void add_answer(const struct search *search, const struct hive_event *event)
 {
     struct election *election = search->election;
@@ -209,7 +218,7 @@ static void add_answer(const struct search *search, const struct hive_event *eve
         request->is_inferred = true;
     }
     if (request_for(kind) == ELECTION_PRE_VOTE && (!request || event->time_us < request->time_us - SKEW_US))
-        return; /* of an earlier attempt at this term */
+        return; /* the answer belongs to an earlier attempt at this term */
     if (!request) {
         request = add_step(election, ELECTION_CANDIDATE, event, candidate, LANES_BIT(candidate));
         request->is_inferred = true;
@@ -234,7 +243,10 @@ static void add_win(const struct search *search)
             win->reached |= scene_lane(&election->lanes, event->node);
 }
 
-/* Why the first candidate has begun; if there is none, the first queen that has asked at all. */
+/*
+ * Inserts a step that shows why the first candidate has begun: a timeout, or the end of its leader. Without a
+ * candidate, the step is about the first queen that has started a pre-vote.
+ */
 static void add_trigger(struct election *election)
 {
     int first = 0;
@@ -257,7 +269,7 @@ static void add_trigger(struct election *election)
     }
 }
 
-/* Steps of the same time keep their order, in which requests precede answers. */
+/* Sorts the steps by time. Steps of the same time keep their order, in which requests precede answers. */
 static void sort_steps(struct election *election)
 {
     for (int i = 1; i < election->count; i++) {
@@ -283,7 +295,7 @@ static void set_scenes(const struct search *search)
     election->old_leader = scene.leaders;
     for (int i = 0; i < election->count; i++) {
         struct election_step *step = &election->steps[i];
-        if (step->kind == ELECTION_LEADER) /* these have followed it only later */
+        if (step->kind == ELECTION_LEADER) /* queens out of reach have followed the winner only later */
             step->reached &= ~scene_out_of_reach(&scene, step->candidate);
         if (step->kind == ELECTION_FAULT)
             scene_apply(&election->lanes, step->event, &scene);
@@ -301,8 +313,11 @@ static void set_scenes(const struct search *search)
     }
 }
 
-/* Returns the votes that were cast. Requests are repeated, so an answer after the end of a fault is not one
- * to the request that is drawn. */
+/*
+ * Sets the running count of votes in the answers to `request`, and the queens that the request has reached.
+ * Returns the votes that were cast. Requests are repeated, so an answer after the end of a fault is not an
+ * answer to the request that is drawn.
+ */
 static int count_answers(const struct election *election, struct election_step *request)
 {
     lanes_set excluded = 0;
@@ -342,7 +357,10 @@ static void count_votes(struct election *election)
     }
 }
 
-/* Without a winner: who came closest, and whether that was all. */
+/*
+ * Completes an election without a winner: finds the queen that came closest, decides whether the attempt has
+ * failed, and adds a last step if it has lacked a majority.
+ */
 static void conclude(struct election *election, int64_t settled_us)
 {
     struct election_step last = election->steps[election->count - 1];

@@ -49,7 +49,10 @@ static const char *const refusals[HIVE_REASONS] = {
 };
 /* clang-format on */
 
-/* Below the start of a later round, a vote would seem to be a second one in that round. */
+/*
+ * Returns true if a candidacy for a later term precedes the vote. Drawn without its term, such a vote would
+ * seem to be a second one in the later round.
+ */
 static bool is_outdated(const struct election *election, const struct election_step *vote)
 {
     for (const struct election_step *step = election->steps; step < vote; step++)

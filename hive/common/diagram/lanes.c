@@ -1,4 +1,7 @@
-/* Every sign has a shape of its own, so a diagram needs neither colours nor Unicode. */
+/*
+ * Lays out and draws diagrams. Every sign has a shape of its own, so a diagram needs neither colours nor
+ * Unicode.
+ */
 #include "diagram/lanes.h"
 
 #include <assert.h>
@@ -191,7 +194,7 @@ const char *lanes_text(const struct lanes_row *row, const struct lanes_layout *l
 
 /* ---- drawing ---- */
 
-/* Each is drawn above the ones before it. */
+/* The layers of the arrows. Each is drawn above the ones before it. */
 enum layer { LAYER_DOTTED, LAYER_SHAFTS, LAYER_HEADS, LAYERS };
 
 struct pen {

@@ -7,7 +7,7 @@
 
 #include "client/story.h"
 
-#define NAMES_MAX 4 /* more are only counted */
+#define NAMES_MAX 4 /* more names than this are only counted */
 
 lanes_set scene_lane(const struct lanes *lanes, const char *name)
 {

@@ -12,23 +12,29 @@ struct lanes_scene {
     lanes_set cuts[LANES_MAX];
 };
 
-/* The lane with that name, or 0; and those in a list of names, as for story_has_name. */
+/* Returns the set that holds only the lane with this name, or 0 if there is no such lane. */
 lanes_set scene_lane(const struct lanes *lanes, const char *name);
+/* Returns the lanes of the nodes in `names`, a list such as "q1, q2". An empty list stands for all nodes. */
 lanes_set scene_lanes(const struct lanes *lanes, const char *names);
 
-/* Or the end of one. */
+/* Returns true if the event is a fault of a node or link, or the end of such a fault. */
 bool scene_is_fault(const struct hive_event *event);
 
-/* Of links: the smaller side. */
+/*
+ * Returns the lanes that an event is about: its node or, for an event about links, the smaller side. For a
+ * single link, these are both ends.
+ */
 lanes_set scene_victims(const struct lanes *lanes, const struct hive_event *event);
 
-/* Events that are no faults change nothing. */
+/* Updates the scene for a fault or its end. Other events change nothing. */
 void scene_apply(const struct lanes *lanes, const struct hive_event *event, struct lanes_scene *scene);
 
-/* The queens that cut links keep from a majority. */
+/* Returns the queens that cannot reach a majority of `needed` among `queens` because of cut links. */
 lanes_set scene_cut_off(const struct lanes_scene *scene, int queens, int needed);
 
-/* Those that a message of that lane does not reach. */
+/*
+ * Returns the lanes that a message from the lane `from` does not reach, as they are down, paused or cut off.
+ */
 lanes_set scene_out_of_reach(const struct lanes_scene *scene, int from);
 
 /* How a step is drawn and described; `brief` is for narrow screens. In both sentences, {queen} stands for the
@@ -51,12 +57,19 @@ struct scene_field {
 const struct scene_wording *scene_fault_wording(const struct hive_event *fault, lanes_set victims,
                                                 lanes_set cut_off);
 
-/* Appends a row with the sentences, and the sign on the lanes of the actors. Valid until the next call. */
+/*
+ * Appends a row with the sentences of `wording`, filled in from `fields`, and with its sign on the lanes of
+ * the actors. Returns the row, which is valid until the next call.
+ */
 struct lanes_row *scene_add_row(struct lanes *lanes, int64_t time_us, const struct scene_wording *wording,
                                 lanes_set actors, const struct scene_field *fields);
 
-/* A message gets an arrowhead if it has `reached` a lane, and a dotted line to those that stay `silent`. */
+/*
+ * Gives a row arrows from the `actors` to the lanes that a message has `reached`, and dotted lines to the
+ * lanes that stay `silent`.
+ */
 void scene_draw_arrows(struct lanes_row *row, lanes_set actors, lanes_set reached, lanes_set silent);
+/* Sets the line of each lane in a row to show whether its node is down, paused, cut off or the leader. */
 void scene_draw_lines(struct lanes_row *row, const struct lanes_scene *scene, lanes_set cut_off);
 
 #endif

@@ -16,12 +16,12 @@ struct search {
     struct write_diagram *write;
     const struct hive_story *story;
     lanes_set client;
-    /* Who has made the entry, and who has been elected in a later term. */
+    /* The leader that has made the entry, and the queens that have been elected in a later term. */
     lanes_set author, successors;
-    /* As of the last event. */
+    /* The state as of the last event that was taken. */
     struct lanes_scene scene;
     lanes_set holders, catching_up, caught_up;
-    /* For each leader: who is known to have got a copy from it. */
+    /* For each leader, the queens that are known to have got a copy from it. */
     lanes_set receivers[LANES_MAX];
     bool is_committed;
     /* The author has reported when its own copy was on disk. Without that, its count is not known. */
@@ -45,7 +45,7 @@ const struct write_step *write_step(const struct write_diagram *write, enum writ
     return NULL;
 }
 
-/* A step of a queen that has no lane is left out. */
+/* Appends a step for the event, unless `actors` is empty, as for a queen that has no lane. */
 static void add_step(struct write_diagram *write, enum write_step_kind kind, const struct hive_event *event,
                      lanes_set actors, lanes_set senders, lanes_set reached)
 {
@@ -74,7 +74,10 @@ static const char *author_of(const struct hive_event *appended)
     return appended->peer[0] ? appended->peer : appended->node;
 }
 
-/* Another dashboard can send the same number, so the entry must agree with the client's last event. */
+/*
+ * Returns true if the event `appended` is about this write's entry. Another dashboard can send the same
+ * number, so the entry must agree with the client's last event, `last`.
+ */
 static bool is_own_entry(const struct hive_event *appended, const struct hive_event *last)
 {
     if (last->kind == HIVE_EVENT_WRITE_DONE)
@@ -106,14 +109,19 @@ static lanes_set absent_in(const struct write_diagram *write, const struct lanes
     return scene->down | scene->paused | scene_cut_off(scene, write->queens, write->needed);
 }
 
-/* While another queen has the entry, it may still be committed: see figure 8 of the Raft paper. */
+/*
+ * Returns true if the entry was replaced on all queens that had it, and never committed. While any queen has
+ * the entry, it may still be committed: see figure 8 of the Raft paper.
+ */
 static bool is_lost(const struct search *search)
 {
     return !search->holders && !search->is_committed && write_step(search->write, WRITE_REPLACE);
 }
 
-/* The queens whose fate still matters: those that lack a committed entry, or hold one that a new leader may
- * replace. */
+/*
+ * Returns the queens whose fate still matters to the write: those that lack a committed entry, or hold an
+ * entry that a new leader may replace. Before a commit or a new leader, all queens matter.
+ */
 static lanes_set pending(const struct search *search)
 {
     if (!search->write->index || is_lost(search))
@@ -123,7 +131,10 @@ static lanes_set pending(const struct search *search)
     return search->successors ? search->holders & ~search->caught_up : UINT64_MAX;
 }
 
-/* Of the faults before the request, only the last one is a step, and only while it lasts. */
+/*
+ * Applies a fault to the scene, and adds a step if the fault matters to the write. Of the faults before the
+ * request, only the last one is a step, and only while it lasts.
+ */
 static void take_fault(struct search *search, const struct hive_event *event)
 {
     struct write_diagram *write = search->write;
@@ -203,7 +214,10 @@ static void take_repair_event(struct search *search, const struct hive_event *ev
     add_step(search->write, kind, event, peer, peer, leader);
 }
 
-/* Entries are only dropped for those of the leader that the queen follows. */
+/*
+ * Adds a step if the event says that a queen has dropped the write's entry. A queen drops entries only for
+ * those of the leader that it follows, so that leader is drawn as the sender.
+ */
 static void take_drop(struct search *search, const struct hive_event *event, lanes_set node)
 {
     struct write_diagram *write = search->write;
@@ -248,8 +262,10 @@ static void take_event(struct search *search, const struct hive_event *event)
 
 /* ---- order, arrows and counts ---- */
 
-/* The clocks of two processes may disagree, so a step moves behind a cause that seems to follow it
- * closely. */
+/*
+ * Sorts the steps by time. The clocks of two processes may disagree, so a step moves behind a cause that
+ * seems to follow it closely.
+ */
 static void sort_steps(struct write_diagram *write)
 {
     static const enum write_step_kind causes[][2] = {
@@ -290,8 +306,11 @@ static void set_scenes(const struct search *search)
     }
 }
 
-/* A request has arrived if the queen has answered or appended it. A copy has if the queen has the entry,
- * unless it was out of reach and got it later. */
+/*
+ * Returns true if the message of a step has arrived. A request has arrived if the queen has answered or
+ * appended it. A copy has arrived if the queen has the entry, unless the queen was out of reach and got it
+ * later.
+ */
 static bool has_arrived(const struct search *search, const struct write_step *step)
 {
     const struct write_diagram *write = search->write;

@@ -1,6 +1,8 @@
-/* One write of a story as a list of steps, and these as a diagram: from the client's request to the commit,
- * or to the repair that replaces its entry. Each step is an event, and each arrowhead rests on an event of
- * its receiver. Pure. */
+/*
+ * Turns one write of a story into a list of steps, and the steps into a diagram: from the client's request to
+ * the commit, or to the repair that replaces its entry. Each step is an event, and each arrowhead rests on an
+ * event of its receiver. Pure.
+ */
 #ifndef DIAGRAM_WRITE_H
 #define DIAGRAM_WRITE_H
 
@@ -10,7 +12,7 @@
 #define WRITE_TEXT_BYTES 24
 
 enum write_step_kind {
-    WRITE_FAULT, /* or its end */
+    WRITE_FAULT, /* a fault or its end */
     WRITE_REQUEST,
     WRITE_REDIRECT,
     WRITE_APPEND,
@@ -36,15 +38,15 @@ struct write_step {
     enum write_step_kind kind;
     /* The story's time, but not before the request or the step that has caused it. */
     int64_t time_us;
-    /* Whom it is about. */
+    /* The lanes that the step is about. */
     lanes_set actors;
-    /* Of its messages: who has sent them, who has received one, and who has not. */
+    /* The lanes that have sent the step's messages, that have received one, and that have not. */
     lanes_set senders, reached, silent;
     /* The copies on disk that the leader of the entry's term has counted; 0: none, or that is not known. */
     int copies;
-    /* In the story. */
+    /* The event in the story that the step is based on. */
     const struct hive_event *event;
-    /* After the step: who has the entry, and who knows that it is committed. */
+    /* The queens that have the entry after the step, and those that know that it is committed. */
     lanes_set holders, informed;
     struct lanes_scene scene;
 };
@@ -54,25 +56,27 @@ struct write_diagram {
     struct lanes lanes;
     struct write_step *steps; /* owned */
     int count;
-    /* The number that is written, and "x=1". */
+    /* The number that is written, and the write as text: "x=1". */
     uint64_t value;
     char text[WRITE_TEXT_BYTES];
-    /* Of its entry; 0: no queen has reported one. */
+    /* The index and the term of the write's entry, or 0 if no queen has reported one. */
     uint64_t index, term;
     int queens, voters, needed;
-    /* Of the request. */
+    /* The time of the request. */
     int64_t begin_us;
-    /* "x=1: committed in 2.1 ms". Condensing does not change it. */
+    /* The title, such as "x=1: committed in 2.1 ms". Condensing does not change it. */
     char title[LANES_TEXT_BYTES];
 };
 
-/* Finds the steps that follow a HIVE_EVENT_WRITE_SENT. A copy that was sent before `settled_us` has had its
- * answer. The story must not change until write_finish. */
+/*
+ * Fills `write` with the steps that follow `request`, an event of the kind HIVE_EVENT_WRITE_SENT. A copy that
+ * was sent before `settled_us` has had its answer. The story must not change until write_finish.
+ */
 void write_find(struct write_diagram *write, const struct hive_story *story, const struct hive_event *request,
                 int64_t settled_us);
 void write_finish(struct write_diagram *write);
 
-/* The first step of that kind, or NULL. */
+/* Returns the first step of this kind, or NULL. */
 const struct write_step *write_step(const struct write_diagram *write, enum write_step_kind kind);
 
 /* Merges steps and leaves out the least important ones, until there are at most `most`. */
