@@ -33,8 +33,8 @@ static bool all_were_polled(const struct model *model)
 
 /*
  * Returns HIVE_EXIT_OK if the cluster is well or the options do not require that; otherwise sets `error` and
- * returns HIVE_EXIT_CONFLICT. A start or a change under way fails only unless `is_final`: it is awaited, but
- * monitoring must not report each update and each backup.
+ * returns HIVE_EXIT_CONFLICT. A start or a change under way is awaited, but is no failure if `is_final`:
+ * monitoring would otherwise report each update and each backup.
  */
 static enum hive_exit check_well(const struct model *model, const struct app_options *options, bool is_final,
                                  struct hive_error *error)

@@ -9,6 +9,7 @@
 
 /* ---- model.c ---- */
 
+/* Passes an update to the model's listener, if it has one. */
 void model_report(const struct model *model, const struct update *update);
 
 /* Returns true if a queen that is up leads a later term than `term`. */

@@ -217,7 +217,7 @@ uint64_t model_launcher_events_taken(const struct model *model, const struct hiv
                                                : model->launcher_events_taken;
 }
 
-/* Returns true if the launcher's event number `at`, or a later one, starts the node of that event. */
+/* Returns true if the launcher's event at index `at`, or a later one, starts the node of that event. */
 static bool has_returned(const struct hive_cluster_file *cluster_file, size_t at)
 {
     const struct hive_event *events = cluster_file->events;

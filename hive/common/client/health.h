@@ -51,7 +51,7 @@ int health_report_parse(const char *json, size_t bytes, struct health_report *re
                         struct hive_error *error);
 /* Makes `copy` a deep copy of `report`, as hive_health_copy does, but with all members. */
 void health_report_copy(const struct health_report *report, struct health_report *copy);
-/* Appends a JSON object with the fields that differ between `before` and `now`; see hive_health_changes. */
+/* Appends a JSON object with the required fields and those that have changed; see hive_health_changes. */
 void health_report_changes(const struct health_report *before, const struct health_report *now,
                            struct hive_buffer *json);
 /* Applies the output of health_report_changes to `report`; see hive_health_merge. */
