@@ -1,4 +1,15 @@
-/* Each task that takes time has a timer. */
+/* Hollow drones let one machine test a cluster with thousands of drones. A hollow drone registers, answers
+ * heartbeats and accepts tasks as a real drone does, but starts no process: it only simulates its tasks.
+ * `hive --hollow N` runs N of them in one process. Each has its own name, port and key, and they share one
+ * HTTP server (node/hollow.h) and a few threads that register them (registration.c).
+ *
+ * This file replaces the drivers of tasks. Each replacement keeps the name and the check of the real driver,
+ * so that a hollow drone refuses the same malformed tasks. A task that takes time is a `struct play` with a
+ * timer: `sleep N` ends after N seconds, and any other instance of a service runs until it is stopped. Every
+ * other task succeeds at once.
+ *
+ * A hollow drone accepts tables of published ports but opens none of them, and reports a store for the data
+ * of services but keeps no files in it (drone.c). */
 #include "drone/hollow.h"
 
 #include <signal.h>
