@@ -12,11 +12,12 @@
 #include "hive/memory.h"
 #include "supervisor/supervisor.h"
 
-/* For supervisors that were started just before the last drone ended. */
+/* How long to wait for the status files of supervisors that were started just before the last drone ended. */
 #define CLAIMED_MS 1000
 
-/* The status of a task that was found. Its supervisor may write it until `end_ms`. 0, or the errno of a
- * shortage. */
+/* Reads the status of the task in `directory`, and waits until `end_ms` for a supervisor that has not written
+ * it yet. If there is no status, it kills the task's processes and records the task as lost. Returns 0, or a
+ * negative errno if descriptors or memory ran out. */
 static int find_status(const char *directory, int64_t end_ms, struct task_status *status)
 {
     bool is_begun = task_directory_claim(directory) != 0;
@@ -37,7 +38,8 @@ static int find_status(const char *directory, int64_t end_ms, struct task_status
     return result;
 }
 
-/* 0, or the errno of a shortage: then it is not known whether the program runs. */
+/* Adopts the task whose directory is called `name`. Returns 0, or a negative errno if descriptors or memory
+ * ran out; then it is not known whether the program runs. */
 static int adopt(const struct adoption *adoption, const char *name, int64_t end_ms)
 {
     char id[HIVE_ID_BYTES];
@@ -90,7 +92,8 @@ static int compare_ends(const void *a, const void *b)
     return order ? order : strverscmp(first->name, second->name);
 }
 
-/* In the order of their ends, because the tasks that are adopted first are also deleted first. */
+/* Adopts all tasks in the order in which they ended, because those that are adopted first are also deleted
+ * first. */
 int adoption_run(const struct adoption *adoption)
 {
     struct dirent **entries;
@@ -115,7 +118,8 @@ int adoption_run(const struct adoption *adoption)
     return result;
 }
 
-/* The supervisor of a task of this name, if it runs in another directory than this drone's; else 0. */
+/* Returns the pid of the supervisor that the status of the task `name` records, if that supervisor runs in
+ * another directory than this drone's. Otherwise returns 0. */
 static pid_t find_foreign_supervisor(const char *tasks, const char *name)
 {
     struct task_status status;

@@ -1,5 +1,5 @@
-/* The oldest directories are deleted first: beyond a number, beyond a size, and if the disk is short of
- * room. */
+/* The oldest directories are deleted first. That happens if the archive exceeds a number of tasks or a total
+ * size, or if the disk is short of room. */
 #include "drone/archive.h"
 
 #include <pthread.h>
@@ -25,13 +25,13 @@ struct remains {
 struct archive {
     const char *directory;
     int capacity;
-    pthread_mutex_t lock;        /* guards the rest */
+    pthread_mutex_t lock;        /* guards the members below */
     TAILQ_HEAD(, remains) ended; /* oldest first */
     size_t ended_count;
     uint64_t ended_bytes;
 };
 
-/* Removes it from the list. Call with the lock held. */
+/* Removes `remains` from the list of ended tasks. Call with the lock held. */
 static void take_remains(struct archive *archive, struct remains *remains)
 {
     TAILQ_REMOVE(&archive->ended, remains, link);
@@ -39,7 +39,8 @@ static void take_remains(struct archive *archive, struct remains *remains)
     archive->ended_bytes -= remains->bytes;
 }
 
-/* NULL is allowed. Call without the lock, as this can take long. */
+/* Deletes the directory of an ended task, and frees `remains`, which may be NULL. Call without the lock, as
+ * this can take long. */
 static void delete_remains(struct remains *remains)
 {
     if (!remains)
@@ -49,9 +50,10 @@ static void delete_remains(struct remains *remains)
     free(remains);
 }
 
-#define REMAINS_INODES 9 /* about as many files and directories stay of a task */
+#define REMAINS_INODES 9 /* about how many files and directories an ended task leaves */
 
-/* On a small disk, the outputs leave as many bytes and inodes as they take. Call with the lock held. */
+/* Returns true if the archive exceeds its limits of number or size, or takes more bytes or inodes than the
+ * disk has free. Call with the lock held. */
 static bool has_too_many_remains(const struct archive *archive)
 {
     struct statvfs disk;
@@ -78,8 +80,8 @@ static bool lacks_inodes(const struct archive *archive)
     return statvfs(archive->directory, &disk) == 0 && disk.f_files > 0 && disk.f_favail < START_INODES;
 }
 
-/* The status of the last tasks must stay, as the leader may not have it yet. But their outputs must not keep
- * all further tasks from starting. */
+/* Drops the outputs of ended tasks, oldest first, until the disk has room for a new task. Returns false if
+ * there is still no room. The statuses stay, as the leader may not have them yet. */
 static bool make_room_to_start(struct archive *archive)
 {
     if (lacks_inodes(archive))
@@ -117,8 +119,9 @@ static void *remove_work(void *work)
     return NULL;
 }
 
-/* A supervisor that was killed has left the working directory. It can be large, so a thread removes it. If
- * this drone ends before that, the next one continues. */
+/* Starts a thread that removes the working directory of an ended task, if a supervisor that was killed has
+ * left it behind. The directory can be large. If this drone ends first, the next one continues the
+ * removal. */
 static void begin_work_removal(const char *directory)
 {
     char *work = hive_format("%s/" SUPERVISOR_WORK_DIRECTORY, directory);

@@ -29,7 +29,7 @@
 #define LOOK_MS        1000
 /* A program that writes all the time changes the digest only this often. */
 #define USE_PRECISION_MS 60000
-/* Large trees are measured less often, so that this takes about 1/MEASURE_SHARE of a core. */
+/* Large trees are measured less often, so that measuring takes about 1/MEASURE_SHARE of a core. */
 #define MEASURE_SHARE 500
 /* A tree with more folders than this is not empty, even without a file. */
 #define EMPTY_FOLDERS 64
@@ -37,12 +37,12 @@
 struct copies {
     const struct data_store *store;
     pthread_t thread;
-    /* Readable when the thread is to end. */
+    /* An event descriptor that becomes readable when the thread is to end. */
     int stop;
     atomic_bool is_closed;
-    /* Is held from a check to the change that depends on it. */
+    /* This lock is held from a check of the disk to the change that depends on the check. */
     pthread_mutex_t disk_lock;
-    /* Guards the rest. */
+    /* Guards the members below. */
     pthread_mutex_t lock;
     struct data_copies measured;
     char digest[DATA_COPIES_DIGEST_BYTES];
@@ -93,7 +93,8 @@ struct folders {
     size_t count;
 };
 
-/* Like find_content for one folder. Adds those in it to `folders`. */
+/* Searches the folder `path` for a file, and adds its subfolders to `folders`. Returns the same values as
+ * find_content. */
 static int search_folder(const char *path, struct folders *folders)
 {
     DIR *entries = opendir(path);
@@ -115,8 +116,9 @@ static int search_folder(const char *path, struct folders *folders)
     return result;
 }
 
-/* 0 if the program's folder has a file, or a part that cannot be read; else -ENOENT or a shortage. It stops
- * at the first file, whereas fts(3) would read whole folders. */
+/* Searches the data of the copy `name` for any file. Returns 0 if there is one, or if a part cannot be read;
+ * -ENOENT if there is none; or another negative errno if descriptors or memory ran out. It stops at the first
+ * file, whereas fts(3) would read whole folders. */
 static int find_content(const struct copies *copies, const char *name)
 {
     struct folders folders = {.paths = {path_of(copies, name, "files")}, .count = 1};
@@ -129,7 +131,8 @@ static int find_content(const struct copies *copies, const char *name)
     return result;
 }
 
-/* After a failure, the next call tries again. */
+/* Creates or removes the file "filled" of the copy `name`, according to whether the copy has files. A failure
+ * is ignored, since the next call tries again. */
 static void record_content(const struct copies *copies, const char *name)
 {
     int result = find_content(copies, name);
@@ -139,7 +142,9 @@ static void record_content(const struct copies *copies, const char *name)
         write_file(copies, name, FILLED_FILE, "", NULL);
 }
 
-/* A text that no copy of the folder has. False: it is no folder. */
+/* Writes the inode number and the time of creation of a folder of the copy `name` to `text`. A duplicate of
+ * the folder has other values, so they tell it from the original. Returns false if the path is not a
+ * directory. */
 static bool describe_folder(const struct copies *copies, const char *name, const char *folder,
                             char text[FILE_BYTES])
 {
@@ -154,7 +159,9 @@ static bool describe_folder(const struct copies *copies, const char *name, const
     return exists && S_ISDIR(status.stx_mode);
 }
 
-/* 0, or a shortage of descriptors or memory, which proves nothing about the copy. */
+/* Fills `copy` from the file "identity" in the directory `name`. If that file is missing or damaged, the
+ * copy's name is derived from the directory's. Returns 0, or a negative errno if descriptors or memory ran
+ * out, which proves nothing about the copy. */
 static int read_identity(const struct copies *copies, const char *name, struct data_copy *copy)
 {
     struct hive_buffer text = {0};
@@ -179,7 +186,8 @@ static void add_use(struct data_copy *copy, const struct stat *status)
         copy->used_at_ms = modified_ms;
 }
 
-/* Like read_identity; -ENOENT: there is no such directory. */
+/* Fills `copy` with the identity and the flaws of the copy in the directory `name`. Returns 0, -ENOENT if
+ * there is no such directory, or another negative errno if descriptors or memory ran out. */
 static int read_copy(const struct copies *copies, const char *name, struct data_copy *copy)
 {
     char folder[FILE_BYTES];
@@ -228,7 +236,8 @@ static int create(const struct copies *copies, const struct data_mark *mark, str
                   : 0;
 }
 
-/* The identity comes last, so no copy of it lacks the other file. Writing it syncs the directory. */
+/* Writes the files that record `mark` in the copy's directory. The file "identity" is written last, so that a
+ * duplicate with the new identity also has the file "in-use". Writing it syncs the directory. */
 static int write_mark(const struct copies *copies, const struct data_mark *mark, struct hive_error *error)
 {
     const char *name = mark->copy.directory;
@@ -321,6 +330,8 @@ static int is_data(const struct dirent *entry)
     return task_terms_is_data_name(entry->d_name);
 }
 
+/* Adds the last measured sizes to the copies in `list`, and stores the digest of the list in both `list` and
+ * `copies`. */
 static void add_sizes_and_digest(struct copies *copies, struct data_copies *list)
 {
     uint64_t hash = 0;
@@ -344,7 +355,8 @@ static void add_sizes_and_digest(struct copies *copies, struct data_copies *list
     pthread_mutex_unlock(&copies->lock);
 }
 
-/* The caller frees the items in any case. */
+/* Reads all copies of the store from the disk into `list`. Returns 0 or a negative errno. The caller frees
+ * `list->items`, also after a failure. */
 static int read_list(struct copies *copies, struct data_copies *list)
 {
     struct dirent **entries = NULL;
@@ -385,12 +397,14 @@ void copies_digest(struct copies *copies, char digest[DATA_COPIES_DIGEST_BYTES])
 
 /* ---- the thread ---- */
 
+/* Waits up to `wait_ms` for the request to end the thread, and returns true if it has come. */
 static bool is_stopped(const struct copies *copies, int wait_ms)
 {
     return poll(&(struct pollfd){.fd = copies->stop, .events = POLLIN}, 1, wait_ms) > 0;
 }
 
-/* Size and last use stay unknown if a part cannot be read, such as the files of a container's user. */
+/* Walks through the files of `copy`, and sets its size and its time of last use. Both stay unknown if a part
+ * cannot be read, such as the files of a container's user. */
 static void measure(const struct copies *copies, struct data_copy *copy)
 {
     char *paths[] = {path_of(copies, copy->directory, "files"), NULL};
@@ -414,7 +428,8 @@ static void measure(const struct copies *copies, struct data_copy *copy)
     free(paths[0]);
 }
 
-/* Measures all, or only those that are new. Takes the list. */
+/* Measures the copies in `list`: all of them if `is_due`, and otherwise only the new ones. Keeps the list as
+ * `copies->measured`, and takes ownership of its items. */
 static void measure_list(struct copies *copies, struct data_copies *list, bool is_due)
 {
     for (size_t i = 0; i < list->count; i++)

@@ -1,4 +1,6 @@
-/* What identifies the directories in a drone's store (data.h). Beside NAME/files, there are:
+/* Records and reports the identity of each copy of a service's data in a drone's store (data.h).
+ * hive/state/data.c defines the terms, such as copy, generation, mark and torn. Beside NAME/files, a copy has
+ * these files:
  *
  *     identity   owner and generation as JSON; written durably on the leader's request, before each start.
  *                Its modification time is that of the last start, or 0
@@ -17,31 +19,40 @@
 
 struct copies;
 
-/* Starts a thread that looks for changes and measures sizes. `store` is not copied. NULL: there is no
- * thread. */
+/* Starts a thread that watches the copies in `store` for changes and measures their sizes. `store` must
+ * outlive the result. Returns NULL if the thread cannot be started. */
 struct copies *copies_start(const struct data_store *store);
-/* The drone is stopping: marks get -ESHUTDOWN, so that it leaves nothing marked as in use. NULL is
- * allowed. */
+/* Makes all later calls of copies_mark fail with -ESHUTDOWN, so that a drone that is stopping leaves nothing
+ * marked as in use. NULL is allowed. */
 void copies_close(struct copies *copies);
-/* NULL is allowed. */
+/* Stops the watching thread, and frees `copies`. NULL is allowed. */
 void copies_destroy(struct copies *copies);
 
-/* Of the last list. Does not wait for the disk. */
+/* Writes the digest of the list of copies, as it was last read, to `digest`. Does not wait for the disk. */
 void copies_digest(struct copies *copies, char digest[DATA_COPIES_DIGEST_BYTES]);
 
-/* The following return 0 or a negative errno; -ESTALE: the directory is not as the leader expects. */
+/* The functions below that return an int return 0 or a negative errno. -ESTALE means that the directory is
+ * not as the leader expects. */
 
-/* Appends the page of the list that follows the directory `after`, as it is now. */
+/* Reads the list of copies from the disk, and appends the page of it that follows the directory `after` to
+ * `json`. */
 int copies_append(struct copies *copies, const char *after, struct hive_buffer *json);
+/* Writes the leader's mark to a copy: its owner and generation, or that it is dismissed. Creates the
+ * directory if the mark is for a new copy. */
 int copies_mark(struct copies *copies, const struct data_mark *mark, struct hive_error *error);
-/* Before a deletion. A directory that is missing passes. */
+/* Checks that the copy `name` has this generation, before it is deleted. A missing directory passes the
+ * check. Returns -EIO if `copies` is NULL. */
 int copies_check(struct copies *copies, const char *name, uint64_t generation);
-/* Before a clone, which would hide a flaw of its source that the leader has not seen. */
+/* Returns true if the copy on the disk is still as the leader has seen it. Call it before a clone, which
+ * would hide a flaw of its source that the leader has not seen. */
 bool copies_is_as_seen(struct copies *copies, const struct data_copy *seen);
-/* Before each start of a program. Without a generation, as in orders of format 4, it checks nothing. */
+/* Checks that a program that expects `generation` may use the copy `name`, and marks the copy as in use. Call
+ * it before each start of a program. If `generation` is 0, as in orders of format 4, it does nothing.
+ * Otherwise it returns -EIO if `copies` is NULL. */
 int copies_enter(struct copies *copies, const char *name, uint64_t generation);
 
-/* After the program has ended for good. In this function and the last two, `copies` may be NULL. */
+/* Records that the copy `name` is no longer in use, unless the copy has a flaw. Call it after the program has
+ * ended for good. `copies` may be NULL. */
 void copies_leave(struct copies *copies, const char *name);
 
 #endif

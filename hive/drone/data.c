@@ -1,4 +1,4 @@
-/* A directory is renamed before it is removed, so that no program ever finds a part of it. */
+/* A directory is renamed before it is removed, so that no program ever finds it half removed. */
 #include "drone/data.h"
 
 #include <dirent.h>
@@ -24,7 +24,8 @@ static void *remove_tree(void *path)
     return NULL;
 }
 
-/* Takes the path. What is left is removed after the next start. */
+/* Starts a thread that removes the tree at `path`, and takes ownership of the string. Files that are left are
+ * removed after the next start of the drone. */
 static void begin_removal(char *path)
 {
     pthread_t thread;
@@ -46,6 +47,7 @@ static void continue_removals(const char *directory)
     closedir(entries);
 }
 
+/* Reads the id of the store from its file, or creates a random id and saves it if the file is missing. */
 static int find_id(struct data_store *store, struct hive_error *error)
 {
     struct hive_buffer text = {0};
@@ -103,7 +105,7 @@ int data_store_provide(const struct data_store *store, const char *name, enum da
         return -ENOENT;
     char *outer = hive_format("%s/%s", store->directory, name), *files = hive_format("%s/files", outer);
     int result = make_directory(outer, 0700);
-    /* Only the engine knows which user of this machine that of a container is. */
+    /* Only the engine knows which user of this machine a container runs as. */
     mode_t mode = user == DATA_FOR_CONTAINER ? 0777 : 0700;
     struct stat status;
     if (!result)
@@ -112,7 +114,7 @@ int data_store_provide(const struct data_store *store, const char *name, enum da
         !result && stat(files, &status) == 0 && (status.st_mode & ALLPERMS) == DATA_STORE_UNDECIDED;
     if (is_undecided && chmod(files, mode) < 0)
         result = -errno;
-    /* A container may have had it before. The supervisor makes that user the owner. */
+    /* A container may have used the directory before. The supervisor makes the program's user its owner. */
     if (!result && user == DATA_FOR_OTHER_USER && geteuid() == 0 && chmod(files, 0700) < 0)
         result = -errno;
     free(outer);

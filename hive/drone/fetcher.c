@@ -22,24 +22,26 @@
 
 enum {
     RETRY_MS = 200,
-    PATIENCE_MS = 60000,         /* without progress; then another drone may get the task */
-    SPARE_BYTES = PROJECT_BYTES, /* of pieces that no program uses, for rollbacks and later runs */
+    /* The longest time without progress. After it, another drone may get the task. */
+    PATIENCE_MS = 60000,
+    /* The room in the cache for pieces that no program uses, which serve rollbacks and later runs. */
+    SPARE_BYTES = PROJECT_BYTES,
 };
 
 struct job {
     TAILQ_ENTRY(job) link;
     struct fetcher *fetcher;
-    struct task *task;  /* NULL: the files are for the successor of the task `id` */
-    fetcher_done *done; /* only without a task */
+    struct task *task;  /* NULL if the files are for the successor of the task `id` */
+    fetcher_done *done; /* set only if there is no task */
     void *context;
     char id[HIVE_ID_BYTES], project[HIVE_DIGEST_BYTES];
     uint32_t attempt;
     atomic_bool is_cancelled;
-    struct hive_buffer index; /* empty: it is not known yet */
+    struct hive_buffer index; /* the project's index; empty until it is known */
     bool *is_missing;
     size_t fetched;
-    int64_t progress_ms; /* monotonic */
-    int stored;          /* the first error of the cache */
+    int64_t progress_ms; /* the monotonic time of the last progress */
+    int stored;          /* the first error in writing to the cache, or 0 */
 };
 
 struct fetcher {
@@ -48,7 +50,8 @@ struct fetcher {
     pthread_mutex_t lock;
     pthread_cond_t changed;
     TAILQ_HEAD(, job) jobs;
-    /* Shared by jobs until the directory of the task names the project; exclusive for trimming. */
+    /* A job holds this lock shared until the directory of its task names the project. Trimming the cache
+     * holds it exclusively. */
     pthread_rwlock_t cache_lock;
 };
 
@@ -72,7 +75,8 @@ static int fetch_index(struct job *job, const struct transfer *transfer, struct 
     return result;
 }
 
-/* A damaged piece is missing, too. */
+/* Sets `job->is_missing` for each piece of the project that the cache lacks or has damaged. Returns 0, or
+ * -ENOSPC if the disk has no room for those pieces and the unpacked files. */
 static int find_missing(struct job *job, struct hive_error *error)
 {
     struct fsm_bytes index = pieces_view(&job->index);
@@ -101,7 +105,8 @@ static int store_piece(void *context, size_t number, struct fsm_bytes packed, st
     return result;
 }
 
-/* -EAGAIN: the leader has not answered. */
+/* Makes one attempt to fetch the index and the missing pieces of the job's project. Returns 0, -EAGAIN if the
+ * leader has not answered, or another negative errno. */
 static int try_fetch(struct job *job, struct transfer *transfer, struct hive_error *error)
 {
     char queen[HIVE_ADDRESS_BYTES];
@@ -151,7 +156,8 @@ static int fetch(struct job *job, struct hive_error *error)
 
 /* ---- jobs ---- */
 
-/* A running program keeps its pieces, so that it can be restarted without a leader. */
+/* Deletes pieces that no running program uses from the cache, except for `spare_bytes` of them. A running
+ * program keeps its pieces, so that it can be restarted without a leader. */
 static void trim_cache(const struct fetcher *fetcher, uint64_t spare_bytes)
 {
     struct hive_strings projects = {0};
@@ -171,7 +177,8 @@ static void trim_cache(const struct fetcher *fetcher, uint64_t spare_bytes)
     hive_strings_finish(&projects);
 }
 
-/* Call with the lock held. */
+/* Returns true if an earlier job fetches the same project, and `job` is not cancelled. Call with the lock
+ * held. */
 static bool must_wait(const struct job *job)
 {
     const struct job *first = TAILQ_FIRST(&job->fetcher->jobs);
@@ -180,6 +187,8 @@ static bool must_wait(const struct job *job)
     return first != job && !job->is_cancelled;
 }
 
+/* Acts on the result of a fetch: starts the job's task, refuses it or reports its end. For a job without a
+ * task, it calls `done`. */
 static void conclude(const struct job *job, int result, struct hive_error *error)
 {
     if (result)
@@ -192,7 +201,7 @@ static void conclude(const struct job *job, int result, struct hive_error *error
         task_refuse(job->task, "this drone is stopping");
     } else if (job->is_cancelled) {
         task_report(job->task, FSM_TASK_STOPPED, "stopped before it began");
-    } else if (result == -EBADMSG) { /* no other drone would get better ones */
+    } else if (result == -EBADMSG) { /* no other drone would get better files */
         task_report(job->task, FSM_TASK_FAILED, error->message);
     } else if (result) {
         hive_log_error("this drone refuses a task", LOG_S("task", job->id), LOG_S("reason", error->message));
@@ -239,7 +248,8 @@ static void *run_job(void *argument)
     return NULL;
 }
 
-/* Queues the job, which it takes over, and starts its thread. Returns false if there is no thread. */
+/* Queues the job and starts its thread. Takes ownership of the job. Returns false if the thread cannot be
+ * started. */
 static bool start_job(struct fetcher *fetcher, struct job *job, const char *id, const char *project)
 {
     pthread_t thread;
@@ -276,7 +286,6 @@ void fetcher_prefetch(struct fetcher *fetcher, const char *id, const char *proje
         done(context);
 }
 
-/* Without an id: all. */
 void fetcher_cancel(struct fetcher *fetcher, const char *id, uint32_t attempt)
 {
     struct job *job;

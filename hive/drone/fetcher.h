@@ -8,12 +8,12 @@
 
 struct fetcher;
 
-/* Everything must outlive the fetcher. */
+/* Everything that the members point to must outlive the fetcher. */
 struct fetcher_config {
-    /* Of the tasks. */
+    /* The directory that contains the tasks' directories. */
     const char *directory;
     struct registration *registration;
-    /* As in struct registration_config. */
+    /* The key that signs requests, as in struct registration_config. */
     const char *key;
     struct faults *faults;
     /* Starts a task whose project is in the cache. Called by any thread. */
@@ -22,7 +22,8 @@ struct fetcher_config {
 
 struct fetcher *fetcher_create(const struct fetcher_config *config);
 
-/* Returns at once. Later the task is started, refused, or reported as ended. */
+/* Fetches the task's project in the background, and returns at once. Later the task is started, refused, or
+ * reported as ended. */
 void fetcher_add(struct fetcher *fetcher, struct task *task, const char *project);
 
 typedef void fetcher_done(void *context);
@@ -32,10 +33,12 @@ typedef void fetcher_done(void *context);
 void fetcher_prefetch(struct fetcher *fetcher, const char *id, const char *project, fetcher_done *done,
                       void *context);
 
-/* Reports this attempt as stopped if it has not been started. */
+/* Cancels the fetch for this attempt of the task `id`, or all fetches if `id` is NULL. An attempt that has
+ * not been started is then reported as stopped. */
 void fetcher_cancel(struct fetcher *fetcher, const char *id, uint32_t attempt);
 
-/* Refuses all tasks that wait. Call it after task_runner_stop. When it returns, no more are started. */
+/* Cancels all fetches, refuses the tasks that wait for them, and waits for their threads. Call it after
+ * task_runner_stop. Once it has returned, no more tasks are started. */
 void fetcher_stop(struct fetcher *fetcher);
 void fetcher_destroy(struct fetcher *fetcher);
 

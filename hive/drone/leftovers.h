@@ -4,13 +4,13 @@
 
 #include "supervisor/task_directory.h"
 
-/* Kills and removes its control group, if it has one. */
+/* Kills the processes in the task's control group and removes the group, if the task has one. */
 void leftovers_kill_group(const char *directory);
 
-/* Kills the session of its program. Returns how many processes there were. */
+/* Kills the processes in the session of the task's program. Returns how many there were. */
 size_t leftovers_kill_session(const char *directory);
 
-/* Sets `status` to lost, and writes it. */
+/* Sets `status` to lost, with the reason `why`, and writes it to the task's directory. */
 void leftovers_write_lost(const char *directory, struct task_status *status, const char *why);
 
 #endif

@@ -15,8 +15,8 @@
 #define TEXT_BYTES     1024
 #define LIST_BYTES     (1024L * 1024)
 #define MOST_PROCESSES 10000
-/* A walk through the pages takes no further process after this many. It is repeated if one page in
- * WALK_TOLERANCE may have changed. */
+/* A walk through the pages reads no further process after WALK_PAGES pages. The walk is repeated if one page
+ * in WALK_TOLERANCE may have changed. */
 #define WALK_PAGES     (1024L * 1024)
 #define WALK_TOLERANCE 20
 /* PF_FORKNOEXEC among the flags of a process. */
@@ -39,7 +39,8 @@ struct tree {
     int64_t ticks, faults, anonymous_pages, forked_pages, shared_pages;
 };
 
-/* The beginning of the file; empty if the process is gone. Returns its size. */
+/* Reads the beginning of the file /proc/PID/NAME into `text`, and returns its length. The text is empty if
+ * the process is gone. */
 static size_t read_start(long pid, const char *name, char text[TEXT_BYTES])
 {
     char path[64];
@@ -53,7 +54,7 @@ static size_t read_start(long pid, const char *name, char text[TEXT_BYTES])
     return bytes;
 }
 
-/* The number after that many blanks, or 0. */
+/* Skips `blanks` blanks in the text `at`, and returns the number that follows, or 0 if there is none. */
 static int64_t number_after(const char *at, int blanks)
 {
     while (at && *at && blanks-- > 0)
@@ -66,7 +67,7 @@ static int64_t stat_field(const char *stat, int field)
     return number_after(strrchr(stat, ')'), field - STATE + 1);
 }
 
-/* The next number among the names; 0: there is none. */
+/* Returns the number of the next entry of `directory` whose name is a number, or 0 at the end. */
 static long next_number(DIR *directory)
 {
     long number = 0;
@@ -99,7 +100,9 @@ static void add_children(struct tree *tree, long pid, bool has_threads)
     closedir(threads);
 }
 
-/* Workers mostly map the same files and shared memory, so those count once. */
+/* Adds the time and memory of the process `pid` to `tree`, and queues its children. With `is_parent`, only
+ * the time of its reaped children counts. Workers mostly map the same files and shared memory, so those pages
+ * count once. */
 static void add_process(struct tree *tree, long pid, bool is_parent)
 {
     char text[TEXT_BYTES];
@@ -121,7 +124,8 @@ static void add_process(struct tree *tree, long pid, bool is_parent)
     tree->shared_pages = shared > tree->shared_pages ? shared : tree->shared_pages;
 }
 
-/* The anonymous pages of a process beyond its proportional share; 0 if the kernel does not report that. */
+/* Returns how many anonymous pages a process has beyond its proportional share, or 0 if the kernel does not
+ * report that share. */
 static int64_t read_duplicates(const struct member *member)
 {
     char text[TEXT_BYTES];
@@ -133,7 +137,8 @@ static int64_t read_duplicates(const struct member *member)
     return share < member->pages ? member->pages - share : 0;
 }
 
-/* Forks beyond WALK_PAGES are assumed to share as much as the processes before them. */
+/* Returns how many anonymous pages of the processes in `tree` are counted more than once. Forks beyond the
+ * first WALK_PAGES pages are assumed to share as much as the processes before them. */
 static int64_t walk_pages(const struct tree *tree)
 {
     int64_t walked = 0, skipped = 0, duplicates = 0;
@@ -150,8 +155,9 @@ static int64_t walk_pages(const struct tree *tree)
     return walked ? duplicates + skipped * duplicates / walked : 0;
 }
 
-/* After a fork, both processes count the same pages until one writes to them, which is a page fault. Only a
- * walk through all pages finds these duplicates, so its result is kept while little changes. */
+/* Returns the number of anonymous pages of the processes in `tree`, with each shared page counted once. After
+ * a fork, both processes count the same pages until one writes to them, which is a page fault. Only a walk
+ * through all pages finds these duplicates, so its result is kept in `walk` while little changes. */
 static int64_t count_distinct_pages(const struct tree *tree, struct page_walk *walk)
 {
     int64_t pages = tree->anonymous_pages;
@@ -163,7 +169,8 @@ static int64_t count_distinct_pages(const struct tree *tree, struct page_walk *w
     return pages - walk->duplicates;
 }
 
-/* Returns the processor time in seconds. */
+/* Measures all descendants of `measurement->parent`. Sets the memory in `measurement`, and returns their
+ * processor time in seconds. */
 static double measure_below(struct measurement *measurement)
 {
     struct tree tree = {0};
@@ -189,6 +196,8 @@ static bool is_monitor_of(long pid, const char *id)
     return memmem(text, bytes, id, strcspn(id, "\n"));
 }
 
+/* Returns the conmon or containerd-shim process that runs the container of the task in `directory`. If there
+ * is none, the pid of the result is 0. */
 static struct hive_process find_monitor(const char *directory)
 {
     struct hive_buffer id = {0};

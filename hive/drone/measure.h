@@ -1,12 +1,13 @@
-/* Measures a running program with all its processes, by /proc alone: that needs no control group. One thread
- * for each measurement. */
+/* Measures the processor time and memory of a running program with all its processes. It reads only /proc,
+ * and so needs no control group. Only one thread at a time may use a measurement. */
 #ifndef DRONE_MEASURE_H
 #define DRONE_MEASURE_H
 
 #include "base/usage.h"
 #include "hive/process.h"
 
-/* Starts zeroed. The figures are valid once `cpu` has a rate, in percent. */
+/* The readings of one program. It starts zeroed. The figures are valid once `cpu` has a rate, which is in
+ * percent. */
 struct measurement {
     /* The parent of the program: its supervisor, or the monitor of its container. */
     struct hive_process parent;
@@ -19,8 +20,8 @@ struct measurement {
     } walk;
 };
 
-/* Takes the next reading of the task in `directory`. A container has none unless conmon or containerd runs it
- * where this process can see it. */
+/* Updates `measurement` with a new reading of the processor time and memory of the task in `directory`. A
+ * container is measured only if conmon or containerd runs it where this process can see it. */
 void measure_program(struct measurement *measurement, struct hive_process supervisor, const char *directory);
 
 #endif

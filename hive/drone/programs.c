@@ -32,15 +32,17 @@
 
 /* How often to check programs whose end or health nothing reports. */
 #define LOOK_MS     200
-#define OLD_LOOK_MS 1000 /* for those that have stayed up */
-#define INSPECT_MS  2000 /* for a supervisor that is stopped, or cannot kill its program */
+#define OLD_LOOK_MS 1000 /* the interval for programs that have stayed up */
+/* How often to check for a supervisor that is stopped, or cannot kill its program. */
+#define INSPECT_MS 2000
 
 #define STUCK_MS 10000 /* SIGKILL and the removal of a container take less */
 
-/* For what is left of a task whose supervisor was killed: a container engine can hang. */
+/* How long to wait for the remains of a task whose supervisor was killed, since a container engine can
+ * hang. */
 #define CLEAN_UP_MS 10000
 
-/* Many processes are measured less often, so that this takes about 1/MEASURE_SHARE of a core. */
+/* Many processes are measured less often, so that measuring takes about 1/MEASURE_SHARE of a core. */
 #define MEASURE_SHARE   500
 #define MEASURE_MOST_MS 30000
 
@@ -52,30 +54,35 @@ struct program {
     uint32_t attempt;
     char *directory;
     struct task_terms terms;
-    /* Monotonic: its start, or its adoption. */
+    /* The monotonic time at which the program was started or adopted. */
     int64_t began_ms;
     bool is_start_reported, is_given_up, is_unhealthy;
-    /* Of its directory, in `changes`; -1: its status is only polled. */
+    /* The inotify watch of the program's directory, in `changes`. With -1, its status is only polled. */
     int watch;
     struct hive_process supervisor;
-    /* Readable when the supervisor has ended. If it was killed: once the container is removed; -1: it is. */
+    /* A descriptor that becomes readable when the supervisor has ended. After a supervisor was killed, it
+     * becomes readable when the container is removed, and is -1 from then on. */
     int end;
-    /* Readable when the program has started, or is ready; -1: it is, or an earlier drone had the pipe. */
+    /* A pipe that becomes readable when the program has started, and when it is ready. It is -1 once the
+     * program is ready, or if an earlier drone had the pipe. */
     int begin;
-    /* Its status is read until it is healthy: an earlier drone has started it, or a read has failed. */
+    /* True if the status must be polled until the program is ready, because an earlier drone has started it,
+     * or a read has failed. */
     bool is_starting;
-    /* Monotonic. Its status is read to see whether it is ending, more often during the first
-     * HIVE_UPDATE_UP_MS: until when, and when next. 0: not now. */
+    /* The status is polled to see whether the program is ending. `look_ms` is the time of the next poll, or 0
+     * for none. Polls are more frequent until `young_until_ms`, which is HIVE_UPDATE_UP_MS after the program
+     * became ready. Both times are monotonic. */
     int64_t young_until_ms, look_ms;
-    /* Monotonic: when to inspect the supervisor next. */
+    /* The monotonic time at which to inspect the supervisor next. */
     int64_t inspect_ms;
-    /* Monotonic, and guarded by `lock`: since when the supervisor is seen killing it; 0: it is not. */
+    /* The monotonic time since which the supervisor is seen killing the program, or 0. Guarded by `lock`. */
     int64_t killing_ms;
-    /* Monotonic: how long to wait until nothing of the task is left; 0: the supervisor was not killed. */
+    /* The monotonic time until which to wait for the task's remaining processes to end. It is 0 unless the
+     * supervisor was killed. */
     int64_t clean_up_ms;
     /* The supervisor has ended, but there was no descriptor or memory to read its result. */
     bool is_unread;
-    /* Guarded by `lock`; and when the next one is due (monotonic). */
+    /* The last measurement, which `lock` guards, and the monotonic time at which the next one is due. */
     struct measurement measurement;
     int64_t measure_ms;
 };
@@ -85,10 +92,10 @@ struct programs {
     struct restarts *restarts;
     struct copies *copies;
     int wake;
-    int changes; /* inotify, for new statuses; or -1 */
+    int changes; /* an inotify descriptor that reports new statuses, or -1 */
     pthread_t thread;
     bool is_started, is_stopping;
-    int64_t stop_ms; /* monotonic: do not wait longer */
+    int64_t stop_ms; /* the monotonic time at which a stopping thread ends at the latest */
     pthread_mutex_t lock;
     TAILQ_HEAD(, program) running;
 };
@@ -103,7 +110,7 @@ static void free_program(struct program *program)
     free(program);
 }
 
-/* Watches the program from here on. */
+/* Adds the program to the list of running programs, and wakes the thread that watches them. */
 static void add_program(struct programs *programs, struct program *program)
 {
     program->watch = inotify_add_watch(programs->changes, program->directory, IN_MOVED_TO);
@@ -113,7 +120,8 @@ static void add_program(struct programs *programs, struct program *program)
     eventfd_write(programs->wake, 1);
 }
 
-/* For a program whose supervisor was killed. */
+/* Begins to remove what is left of a program whose supervisor was killed: kills its control group, and starts
+ * the removal of its container. */
 static void begin_clean_up(struct program *program)
 {
     leftovers_kill_group(program->directory);
@@ -124,8 +132,9 @@ static void begin_clean_up(struct program *program)
     program->clean_up_ms = hive_clock_monotonic_ms() + CLEAN_UP_MS;
 }
 
-/* The program was killed with its supervisor, but not a container, or what the program has started. The
- * engine needs its own processes to remove the container, so they are killed last. */
+/* Kills the remaining processes of a task whose supervisor was killed, and returns true once there are none.
+ * The program died with its supervisor, but a container and the program's children did not. The engine needs
+ * its own processes to remove the container, so nothing is killed before that removal has ended. */
 static bool is_gone(struct program *program)
 {
     struct pollfd removal = {.fd = program->end, .events = POLLIN};
@@ -142,7 +151,7 @@ static bool is_gone(struct program *program)
     return left == 0;
 }
 
-/* Reads the next byte of the supervisor. Returns true if the program is ready. */
+/* Reads the next event, one byte, from the supervisor's pipe. Returns true if the program is ready. */
 static bool read_begin(struct program *program)
 {
     char event = 0;
@@ -154,7 +163,8 @@ static bool read_begin(struct program *program)
     return has_event;
 }
 
-/* Reports that the program is ready, or has started if the leader can tell these apart. */
+/* Reports to the task runner that the program is ready. A program that has only started is reported once, and
+ * only if the leader can tell the two states apart. */
 static void report_running(struct program *program, const struct task_status *status)
 {
     if (!status->is_starting ||
@@ -164,6 +174,8 @@ static void report_running(struct program *program, const struct task_status *st
     program->is_unhealthy = status->is_unhealthy;
 }
 
+/* Reads the status of a program that is starting, and reports its progress. `is_announced` is true if the
+ * supervisor has just announced through its pipe that the program is ready. */
 static void take_begin(struct program *program, bool is_announced)
 {
     struct task_status status;
@@ -181,7 +193,8 @@ static void take_begin(struct program *program, bool is_announced)
         hive_error_is_shortage(result) || (program->begin < 0 && is_running && status.is_starting);
 }
 
-/* A program that fails its check is reported at once, so that it gets no more connections. */
+/* Reads the inotify events, and makes the status of each program whose directory has changed due for reading.
+ * So a program that fails its check is reported at once, and gets no more connections. */
 static void take_changes(struct programs *programs)
 {
     char events[4096];
@@ -198,6 +211,8 @@ static void take_changes(struct programs *programs)
     pthread_mutex_unlock(&programs->lock);
 }
 
+/* Reads the program's status if that is due, and reports it if the program is ending or its health has
+ * changed. */
 static void look_at_status(struct program *program)
 {
     struct task_status status;
@@ -215,13 +230,16 @@ static void look_at_status(struct program *program)
         is_ending ? 0 : now_ms + (now_ms < program->young_until_ms ? LOOK_MS / 2 : OLD_LOOK_MS / 2);
 }
 
-/* A supervisor that is stopped, perhaps by its program, enforces no timeout and runs no health check. */
+/* Sends SIGCONT to the program's supervisor if that is stopped, perhaps by its program. A stopped supervisor
+ * enforces no timeout and runs no health check. */
 static void continue_supervisor(const struct program *program)
 {
     if (hive_process_is_stopped(program->supervisor))
         hive_process_signal(program->supervisor, SIGCONT);
 }
 
+/* Continues the supervisor if it is stopped, and records since when it has been killing its program. Does so
+ * at most every INSPECT_MS. */
 static void inspect_if_due(struct programs *programs, struct program *program, int64_t now_ms)
 {
     struct task_status status;
@@ -239,7 +257,8 @@ static void inspect_if_due(struct programs *programs, struct program *program, i
     pthread_mutex_unlock(&programs->lock);
 }
 
-/* `count` programs share the time for this. Those that end at once cost none. */
+/* Measures the program's processor time and memory if that is due, and schedules the next measurement.
+ * `count` programs share the time for measuring. A program that ends at once is never measured. */
 static void measure_if_due(struct programs *programs, struct program *program, size_t count)
 {
     int64_t now_ms = hive_clock_monotonic_ms();
@@ -258,6 +277,8 @@ static void measure_if_due(struct programs *programs, struct program *program, s
     pthread_mutex_unlock(&programs->lock);
 }
 
+/* Handles the end of a supervisor: reports and archives the task's result, and frees `program`. If the result
+ * cannot be read yet, or processes are left, the program stays in the list for a later call. */
 static void take_end(struct programs *programs, struct program *program)
 {
     struct task_status status;
@@ -304,21 +325,23 @@ static void take_end(struct programs *programs, struct program *program)
     free_program(program);
 }
 
-/* Closed descriptors are left out, as poll() takes no more than this process may have. */
+/* Appends the descriptor to the array for poll(), and advances `*event`. A closed descriptor is left out, as
+ * poll() takes no more entries than this process may have descriptors. */
 static void add_event(struct pollfd **event, int descriptor)
 {
     if (descriptor >= 0)
         *(*event)++ = (struct pollfd){.fd = descriptor, .events = POLLIN};
 }
 
-/* Whether something has happened to the descriptor, which is the next one that was added. */
+/* Returns true if poll() has reported an event for the descriptor, and advances `*event`. Call it in the same
+ * order as add_event. */
 static bool take_event(const struct pollfd **event, int descriptor)
 {
     return descriptor >= 0 && (*event)++->revents;
 }
 
-/* Waits for the next event, and handles it. False: the drone is stopping, and there is nothing to wait
- * for. */
+/* Waits for the next events of the programs, and handles them. Returns false if the drone is stopping and
+ * there is nothing more to wait for. */
 static bool watch_once(struct programs *programs)
 {
     struct program *program, *next;
@@ -350,7 +373,7 @@ static bool watch_once(struct programs *programs)
     if (!is_over && poll(events, (nfds_t)(event - events), (int)left_ms) >= 0) {
         if (events[0].revents)
             eventfd_read(programs->wake, &ignored);
-        /* Others only add programs, and at the end. */
+        /* Other threads only add programs, and only at the end of the list. */
         const struct pollfd *happened = events + 1;
         if (take_event(&happened, programs->changes))
             take_changes(programs);
@@ -388,7 +411,8 @@ static void *watch(void *argument)
     return NULL;
 }
 
-/* Starts the supervisor, with the write end of a pipe as its standard output. 0 or a negative errno. */
+/* Starts the supervisor, with the write end of a pipe as its standard output. Returns 0 or a negative
+ * errno. */
 static int spawn(struct program *program)
 {
     static const int handled[] = {SIGTERM, SIGUSR2, SIGHUP, SIGUSR1};
@@ -410,7 +434,7 @@ static int spawn(struct program *program)
     posix_spawnattr_init(&attributes);
     posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSID | POSIX_SPAWN_SETSIGMASK);
     posix_spawnattr_setsigmask(&attributes, &blocked);
-    /* This program, also if its file was replaced by a newer version. */
+    /* The supervisor is this executable, also if its file was replaced by a newer version. */
     char packed[PATH_MAX];
     const char *self = hive_process_is_packed(packed) ? packed : "/proc/self/exe";
     int result = -posix_spawn(&pid, self, &files, &attributes, argv, environ);

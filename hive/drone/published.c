@@ -26,7 +26,7 @@
 #define IDLE_MS     30000
 #define STOP_MS     1000
 #define CONNECTIONS 16384
-/* A connection has two descriptors, and all of them get a quarter of the limit. */
+/* A connection has two descriptors, and all connections together get a quarter of the limit. */
 #define DESCRIPTOR_SHARE 8
 
 struct port {
@@ -34,7 +34,8 @@ struct port {
     char cluster[HIVE_CLUSTER_ID_BYTES], listen[HIVE_ADDRESS_BYTES], name[HIVE_NAME_BYTES];
     struct shared_port shared;
     struct relay *relay;
-    /* If not, it is kept until its connections have ended. */
+    /* True if the table lists the port. A port that is not listed is kept until its connections have
+     * ended. */
     bool is_listed;
     bool is_unreached; /* see relay_probe */
     int64_t failed_steps;
@@ -49,33 +50,35 @@ struct version {
 struct published {
     char *directory;
     struct version version;
-    struct hive_mailbox *mailbox; /* NULL: there is no thread */
+    struct hive_mailbox *mailbox; /* NULL until the relays' thread is started */
     struct hive_mail stop;
     pthread_t thread;
-    pthread_mutex_t lock; /* for the next three */
+    pthread_mutex_t lock; /* guards the next three members */
     struct hive_error problem;
     struct hive_buffer unopened, unreached;
 
-    /* ---- of the relays' thread ---- */
+    /* ---- used only by the relays' thread ---- */
 
     uv_loop_t loop;
     uv_timer_t timer;
     struct port *ports;
     size_t room;
     struct hive_error table_problem;
-    uint64_t stop_ms; /* 0: it is not stopping */
+    uint64_t stop_ms; /* the time at which stopping closes the last connections, or 0 */
 };
 
 struct change {
     struct hive_mail mail;
     struct published *published;
-    cJSON *table; /* NULL: it stays */
+    cJSON *table; /* the new table, or NULL if the table stays */
     published_reply *reply;
     void *context;
 };
 
 /* ---- the relays' thread ---- */
 
+/* Keeps a listed port listening, and probes its targets. Sets `problem` if the targets accept no connections,
+ * or if binding has failed for some time. */
 static void open_port(struct port *port, struct hive_error *problem)
 {
     int code;
@@ -134,6 +137,8 @@ static void close_unlisted(struct published *published)
     }
 }
 
+/* Closes the ports that the table no longer lists, opens the listed ones, and records their problems. Repeats
+ * every STEP_MS while there are ports. */
 static void step(uv_timer_t *timer)
 {
     struct published *published = timer->data;
@@ -186,7 +191,7 @@ static void set_targets(struct port *port, const cJSON *row)
     free(targets);
 }
 
-/* NULL is a table without ports. */
+/* Makes the ports and their targets match `table`. NULL is a table without ports. */
 static void take_table(struct published *published, const cJSON *table)
 {
     const cJSON *row, *rows = cJSON_GetObjectItemCaseSensitive(table, "listeners");
@@ -296,7 +301,8 @@ static int check_table(const cJSON *table, struct version *version, struct hive_
     return 0;
 }
 
-/* Not synced: after a crash of the machine, the leader sends it again. */
+/* Saves the table of published ports. The file is not synced, because the leader sends the table again after
+ * a crash of the machine. */
 static void save(const struct published *published, const cJSON *table)
 {
     char *text = cJSON_PrintUnformatted(table);

@@ -9,7 +9,7 @@
 
 #define DRONE_RECORD_FILE "registration"
 
-/* Everything is empty if the drone has not registered yet. */
+/* The content of that file. All members except `given` are empty if the drone has not registered yet. */
 struct drone_record {
     char name[HIVE_NAME_BYTES];
     char address[HIVE_ADDRESS_BYTES];
@@ -20,14 +20,17 @@ struct drone_record {
     struct hive_strings given;
 };
 
-/* `directory` may be NULL. A file that cannot be read counts as missing. If the record has none of the queens
- * in `given`, the user has chosen another cluster, and only name and address are kept. */
+/* Loads the record from `directory`, which may be NULL. A file that cannot be read counts as missing. If the
+ * record has none of the queens in `given`, the user has chosen another cluster, and only name and address
+ * are kept. */
 void drone_record_load(const char *directory, const struct hive_strings *given, struct drone_record *record);
 
-/* Returns 0, or a negative errno and a message. Nothing is written if the file has this content. */
+/* Saves the record in `directory`, unless the file already has this content. Returns 0, or a negative errno
+ * and a message. */
 int drone_record_save(const char *directory, const struct drone_record *record, struct hive_error *error);
 
-/* Appends the members, and then the other queens of the options. */
+/* Appends the addresses of the cluster's members to `queens`, and then the other addresses of
+ * --queen-host. */
 void drone_record_list_queens(const struct drone_record *record, struct hive_strings *queens);
 
 void drone_record_finish(struct drone_record *record);

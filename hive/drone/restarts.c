@@ -1,4 +1,4 @@
-/* The pauses are those that the leader would make. */
+/* The pauses between restarts are those that the leader would make. */
 #include "drone/restarts.h"
 
 #include <bsd/sys/queue.h>
@@ -6,7 +6,8 @@
 #include "hive/log.h"
 #include "hive/memory.h"
 
-/* A leader that has not requested the result after so many renewals no longer expects the attempt. */
+/* A leader that has not requested the result after this many renewals of the registration no longer expects
+ * the attempt. */
 #define RENEWALS 3
 
 struct candidate {
@@ -17,7 +18,7 @@ struct candidate {
     struct task_status status;
     struct task_restarts next;
     int64_t due_ms;
-    uint64_t renewals; /* at its end */
+    uint64_t renewals; /* the count of the registration's renewals when the program ended */
 };
 
 struct restarts {

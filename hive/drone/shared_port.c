@@ -9,7 +9,7 @@
 #define SOCKET_TYPE (SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC)
 #define REQUESTS    64
 
-/* One byte, with room for one descriptor. */
+/* A message of one byte, with room for one descriptor. */
 struct message {
     struct msghdr header;
     struct iovec part;
@@ -33,7 +33,8 @@ static void close_socket(int *descriptor)
     *descriptor = -1;
 }
 
-/* Abstract sockets have no permissions. */
+/* Returns true if the peer of the Unix socket runs as the same user as this process. The check is needed
+ * because abstract sockets have no permissions. */
 static bool is_same_user(int connection)
 {
     struct ucred peer;

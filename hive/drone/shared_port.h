@@ -11,17 +11,19 @@ struct shared_port {
     struct hive_address address;
     /* The abstract Unix socket at which one of the drones hands out the listener. */
     struct sockaddr_un name;
-    /* The TCP socket, the socket with that name, and a connection to it; or -1. */
+    /* The TCP socket, the Unix socket that listens at `name`, and a connection to another drone's such
+     * socket. Each is -1 if it is not open. */
     int listener, offer, request;
 };
 
-/* `listen` is a result of relay_parse_listen. */
+/* Initializes a port of the cluster, without opening a socket. `listen` is a result of relay_parse_listen. */
 void shared_port_init(struct shared_port *port, const char *cluster, const char *listen);
-/* Closes the sockets. A later step opens them again. */
+/* Closes the port's sockets. A later shared_port_step opens them again. */
 void shared_port_close(struct shared_port *port);
 
-/* Call it regularly: gets the listener, and passes it on. Returns 0 if there is one, -EINPROGRESS while
- * another drone is expected to send it, or the error of binding. */
+/* Obtains the listening socket, by binding it or from another drone, and passes it on to drones that request
+ * it. Call it regularly. Returns 0 if the port has a listener, -EINPROGRESS while another drone is expected
+ * to send it, or the error of binding. */
 int shared_port_step(struct shared_port *port);
 
 #endif

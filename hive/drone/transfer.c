@@ -1,4 +1,4 @@
-/* What passes between the server's thread and that of a transfer. */
+/* Passes the status, the archive and its parts between the server's thread and the thread of a transfer. */
 #include "drone/transfer.h"
 
 #include <errno.h>
@@ -83,7 +83,7 @@ int transfer_offer(struct transfer *transfer, const struct transfer_part *part, 
     return result;
 }
 
-/* ---- its own thread ---- */
+/* ---- the transfer's own thread ---- */
 
 void transfer_enter(struct transfer *transfer, enum transfer_state state)
 {
@@ -121,6 +121,8 @@ void transfer_end(struct transfer *transfer, const char *failure)
     hive_buffer_finish(&unused);
 }
 
+/* Waits until the descriptor `input` is readable. Returns 0, -ECANCELED if the transfer is cancelled, or
+ * -ETIMEDOUT if the client has sent no request for TRANSFER_IDLE_MS. */
 static int await_input(struct transfer *transfer, int input, struct hive_error *error)
 {
     struct pollfd events[] = {{.fd = input, .events = POLLIN}, {.fd = transfer->cancel, .events = POLLIN}};

@@ -23,14 +23,15 @@ struct receipt {
     bool has_label;
     struct inventory label;
     struct extras extras;
-    /* At the end of what was received. */
+    /* The number of zero bytes at the end of what was received. */
     uint64_t zeros;
-    /* For the thread that flushes. */
+    /* The bytes received so far, and whether all files are written. The thread that flushes reads both. */
     _Atomic uint64_t bytes;
     atomic_bool is_written;
 };
 
-/* Other services need this disk, so it is not filled in vain. */
+/* Returns -ENOSPC if the archive's label announces more data than the disk has room for, and otherwise 0.
+ * Other services need this disk, so it is not filled in vain. */
 static int check_room(const struct receipt *receipt, struct hive_error *error)
 {
     char needed[HIVE_USAGE_TEXT_BYTES], left[HIVE_USAGE_TEXT_BYTES];
@@ -67,7 +68,8 @@ static void count_zeros(struct receipt *receipt)
     receipt->zeros = count == size ? receipt->zeros + count : count;
 }
 
-/* False if tar has ended, or the transfer is cancelled. */
+/* Writes the current part to tar through the pipe `archive`, and collects the part's extras. Returns false if
+ * tar has ended, or the transfer is cancelled. */
 static bool write_part(struct receipt *receipt, int archive)
 {
     extras_read(&receipt->extras, receipt->part.data, receipt->part.size);
@@ -130,8 +132,9 @@ static int verify(const struct receipt *receipt, struct hive_error *error)
     return result;
 }
 
-/* Lets the disk work during the copy, instead of all at once after it. It has a descriptor of its own, since
- * each one reports an error only once. */
+/* Runs as a thread, and syncs the file system after every FLUSH_BYTES that are received. So the disk works
+ * during the copy, instead of all at once after it. The thread has its own descriptor, since each descriptor
+ * reports an error only once. */
 static void *flush_meanwhile(void *context)
 {
     const struct receipt *receipt = context;
@@ -150,6 +153,7 @@ static void *flush_meanwhile(void *context)
     return NULL;
 }
 
+/* Unpacks the incoming archive into the empty folder `files`, verifies the files, and syncs them. */
 static int fill(struct transfer *transfer, const char *files, struct hive_error *error)
 {
     struct receipt receipt = {.transfer = transfer, .files = files};
@@ -182,7 +186,7 @@ int transfer_receive(struct transfer *transfer, const char *directory, struct hi
     char *files = hive_format("%s/files", hidden);
     char *named = hive_format("%s/%s", store, directory);
     int result = hive_file_make_directories(files, 0700, error);
-    if (!result && chmod(files, DATA_STORE_UNDECIDED) < 0) /* it stays if the archive has no "./" */
+    if (!result && chmod(files, DATA_STORE_UNDECIDED) < 0) /* this mode stays if the archive has no "./" */
         result = hive_error_set(error, -errno, "cannot change the mode of %s: %s", files, strerror(errno));
     if (!result)
         result = fill(transfer, files, error);

@@ -1,4 +1,4 @@
-/* Packs a lasting directory, and makes sure that nothing has written to it meanwhile. */
+/* Packs a lasting directory, and checks that nothing has written to it meanwhile. */
 #include <errno.h>
 #include <sys/stat.h>
 
@@ -13,8 +13,9 @@ static int check_unused(const struct transfer *transfer, struct hive_error *erro
     return 0;
 }
 
-/* A user of the machine can have another number elsewhere, while one of a container has nothing but its
- * number. Only for the former is the outer directory opened: see supervisor/data_access.h. */
+/* Returns true if the archive is to store the owners of the files by name. A user of the machine can have
+ * another number elsewhere, while a user of a container has only a number. The directory `outer` is opened
+ * only for the former: see supervisor/data_access.h. */
 static bool has_named_owners(const char *outer, const struct inventory *inventory)
 {
     struct stat status;

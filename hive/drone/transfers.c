@@ -15,7 +15,8 @@
 /* Ended transfers keep their places for the result, until new ones need them. */
 #define PLACES  16
 #define LOOK_MS 10
-/* Each attempt at a clone reads all files, so the next one waits for this many times its duration. */
+/* Each attempt at a clone reads all files, so the next attempt waits for this many times the duration of the
+ * last. */
 #define RETRY_FACTOR 10
 #define RETRY_MS     3000
 
@@ -25,7 +26,7 @@ struct place {
     pthread_t thread;
     bool is_used;
     atomic_bool is_running, is_replaced;
-    /* Monotonic; set when it has ended. */
+    /* The monotonic time from which a failed clone may be tried again. It is set when the transfer ends. */
     int64_t retry_ms;
 };
 
@@ -44,6 +45,7 @@ struct transfers *transfers_create(const struct data_store *store, struct task_r
     return transfers;
 }
 
+/* Cancels the transfer in `place`, waits for its thread, and makes the place free. */
 static void vacate(struct place *place)
 {
     if (!place->is_used)
@@ -69,7 +71,8 @@ void transfers_destroy(struct transfers *transfers)
     free(transfers);
 }
 
-/* Their files may occupy the room that this one needs. */
+/* Waits until the transfers that newer ones have replaced have ended. Their files may occupy the room that
+ * the transfer in `place` needs. */
 static void await_replaced(const struct place *place)
 {
     for (const struct place *other = place->all->places; other < place->all->places + PLACES; other++)

@@ -1,7 +1,6 @@
-/* Lasting directories on their way from or to this drone, as tar archives. A received one gets its name only
- * once it is verified and synced. Which copy an instance uses is up to the leader.
- *
- * Thread: that of the server. Functions return 0, or a negative errno and a message. */
+/* Transfers lasting directories (data.h) from and to this drone, as tar archives. A received directory gets
+ * its name only once it is verified and synced. The leader decides which copy an instance uses. Call these
+ * functions on the server's thread. They return 0, or a negative errno and a message. */
 #ifndef DRONE_TRANSFERS_H
 #define DRONE_TRANSFERS_H
 
@@ -11,18 +10,22 @@
 #include "drone/task_runner.h"
 
 struct transfers;
-/* Valid until the next call of transfers_begin. */
+/* One transfer. A pointer to it is valid until the next call of transfers_begin. */
 struct transfer;
 
-/* Both must outlive it. */
+/* Creates an empty list of transfers. `store` and `task_runner` must outlive it. */
 struct transfers *transfers_create(const struct data_store *store, struct task_runner *task_runner);
-/* Cancels all transfers, waits for their threads, and refuses new ones. Both allow NULL. */
+/* Cancels all transfers, waits for their threads, and refuses new transfers. NULL is allowed. */
 void transfers_stop(struct transfers *transfers);
+/* Stops all transfers, and frees the list. NULL is allowed. */
 void transfers_destroy(struct transfers *transfers);
 
+/* Starts a thread for the transfer that `order` describes, and sets `*begun`. Cancels a running transfer of
+ * the same data in the same direction. */
 int transfers_begin(struct transfers *transfers, const struct transfer_order *order, struct transfer **begun,
                     struct hive_error *error);
-/* Or NULL. It counts as a sign of life from the client. */
+/* Returns the transfer with this id, or NULL. The call counts as a request of the client, and so postpones
+ * the transfer's timeout. */
 struct transfer *transfers_find(struct transfers *transfers, const char *id);
 
 /* Copies the files of `mark->seen` into the new directory `mark->copy`, or with `mark->is_comparison`, checks
@@ -40,7 +43,8 @@ void transfer_cancel(struct transfer *transfer);
  * TRANSFER_DONE shows that the archive was complete. */
 int transfer_take_archive(struct transfer *transfer, struct hive_error *error);
 
-/* A part of an incoming archive. The first one has at least its label, and an empty one ends it. */
+/* A part of an incoming archive. The first part contains at least the archive's label, and an empty part ends
+ * the archive. */
 struct transfer_part {
     struct hive_buffer data;
     uint64_t offset;
@@ -49,7 +53,8 @@ struct transfer_part {
     void *context;
 };
 
-/* If it returns 0, it owns the data, and calls `taken` once. */
+/* Hands the next part of an incoming archive to the transfer's thread. If it returns 0, the transfer owns the
+ * part's data, and calls `taken` once. */
 int transfer_offer(struct transfer *transfer, const struct transfer_part *part, struct hive_error *error);
 
 #endif
