@@ -1,4 +1,4 @@
-/* Numbers change with every request, so they are overwritten in place: ext4 flushes a file that replaces
+/* The numbers change with every request, so they are overwritten in place: ext4 flushes a file that replaces
  * another. */
 #include "supervisor/attachment.h"
 

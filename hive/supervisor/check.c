@@ -21,7 +21,7 @@
 #include "supervisor/ports.h"
 
 #define READ_BYTES     (64 * 1024)
-#define SAID_BYTES     160 /* of what a failed health check has printed */
+#define SAID_BYTES     160 /* how much of a failed check's output is kept */
 #define NOT_FOUND      127 /* what a shell returns for a missing program */
 #define FIRST_PROBE_MS 50
 #define OVERDUE_MS     1000
@@ -41,7 +41,8 @@ void check_read(struct check *check)
     }
 }
 
-/* Such as "exit code 127: sh: 1: curl: not found", with the last line that the check has printed. */
+/* Returns a description of a failed check with the last line that it has printed, such as "exit code 127: sh:
+ * 1: curl: not found". The caller frees the text. */
 static char *describe_check(struct check *check, int status)
 {
     const struct check_spec *spec = &check->launch->spec->check;
@@ -74,7 +75,8 @@ static char *describe_check(struct check *check, int status)
     return description;
 }
 
-/* Until the next check. Probes are cheap, so they are more frequent while a program starts. */
+/* Returns the pause between a failed check and the next one. Probes are cheap, so they are more frequent
+ * while a program starts. */
 static int64_t pause_ms(const struct check *check, int64_t now_ms)
 {
     const struct check_spec *spec = &check->launch->spec->check;
@@ -124,6 +126,8 @@ enum check_verdict check_take(struct check *check, int status)
     return CHECK_UNCHANGED;
 }
 
+/* Runs the check's command with a shell in this child process, with `output` as its standard output and
+ * error. */
 static _Noreturn void become_command(const struct launch *launch, int output)
 {
     char *argv[] = {(char[]){"/bin/sh"}, (char[]){"-c"}, hive_strdup(launch->spec->check.command), NULL};
@@ -145,7 +149,8 @@ static int try_connect(const struct sockaddr *address, socklen_t bytes)
     return result;
 }
 
-/* Both loopback addresses are tried, since a server on "localhost" may listen on either. */
+/* Checks that a TCP connection to `port` on loopback succeeds. Returns 0 or a negative errno. Both loopback
+ * addresses are tried, since a server on "localhost" may listen on either. */
 static int probe_tcp(uint16_t port, struct hive_error *error)
 {
     struct sockaddr_in ipv4 = {
@@ -158,7 +163,8 @@ static int probe_tcp(uint16_t port, struct hive_error *error)
     return hive_error_set(error, result, "cannot connect to port %d: %s", port, strerror(-result));
 }
 
-/* libcurl resolves "localhost" itself, to both addresses. A redirect is a success, and is not followed. */
+/* Requests the check's path from `port` on localhost, and returns 0 if the HTTP status is below 400, or else
+ * a negative errno. A redirect is not followed. libcurl resolves "localhost" itself, to both addresses. */
 static int probe_http(const struct check_spec *check, uint16_t port, struct hive_error *error)
 {
     struct hive_http_response response;
@@ -175,8 +181,8 @@ static int probe_http(const struct check_spec *check, uint16_t port, struct hive
     return result;
 }
 
-/* Checks once, which may block. `ports` are those of the task (ports.h). 0, or a negative errno and the
- * reason. */
+/* Runs an HTTP or TCP check once, which may block. `ports` are those of the task (ports.h). Returns 0, or a
+ * negative errno and the reason. */
 static int probe_run(const struct check_spec *check, const char *ports, struct hive_error *error)
 {
     uint16_t port = (uint16_t)(check->port_name ? ports_find(ports, check->port_name) : check->port);

@@ -1,4 +1,5 @@
-/* A command gets what the task's program got. In a container, it is the engine's client, with "exec". */
+/* A command gets the same user, directory and environment as the task's program. For a container, the process
+ * is the engine's client, with the verb "exec". */
 #include "supervisor/command_process.h"
 
 #include <errno.h>
@@ -46,6 +47,8 @@ static void add_word(char ***argv, const char *word)
     (*argv)[count + 1] = NULL;
 }
 
+/* Appends to `argv` the words of the engine's command that runs a program in the task's container. Returns 0
+ * or a negative errno. */
 static int add_engine(char ***argv, const struct command_process *process)
 {
     cJSON *document;
@@ -137,7 +140,8 @@ void command_process_resize(const struct command_process *process, const cJSON *
     ioctl(process->ends[STDOUT_FILENO], TIOCSWINSZ, &size);
 }
 
-/* An engine's client passes no signal on, and the engine's other processes must stay. */
+/* Sends the signal to the command's processes. In a container, they are found by their mark, because an
+ * engine's client passes no signal on, and the engine's other processes must stay. */
 void command_process_signal(const struct command_process *process, int number)
 {
     if (!process->mark) {

@@ -25,13 +25,13 @@
 #define PART_BYTES     ((size_t)256 * 1024)
 #define STEP_MS        100
 #define CLIENT_GONE_MS 30000
-/* After a hangup: until SIGKILL, and until the client must have read the result. The supervisor waits a
- * second for what a program leaves behind. */
+/* The times from a hangup until SIGKILL, and until the client must have read the result. The supervisor waits
+ * a second for what a program leaves behind. */
 #define KILL_MS  300
 #define LEAVE_MS 700
 
 struct held {
-    struct hive_request *request; /* or NULL */
+    struct hive_request *request; /* the request that waits for its answer, or NULL */
     int64_t until_ms;
 };
 
@@ -41,15 +41,17 @@ struct server {
     uv_poll_t polls[STREAMS], signal_poll;
     int signals;
     struct command_process process;
-    int exit_status; /* -1: it runs */
+    int exit_status; /* -1 while the command runs */
     /* Input that is not written yet, and output that is in no part yet. */
     struct hive_buffer buffers[STREAMS];
-    /* The numbers of the last parts, from 1; and that of the output as JSON. */
+    /* The numbers of the last parts of input and of output, counted from 1, and that part of output as
+     * JSON. */
     int64_t written, read;
     struct hive_buffer part;
     struct held writer, reader;
     bool has_input_ended, is_cut_short;
-    int64_t client_ms, hangup_ms; /* monotonic; 0: no hangup */
+    /* The monotonic times of the client's last request, and of the hangup, which is 0 if there was none. */
+    int64_t client_ms, hangup_ms;
 };
 
 static void step(struct server *server);
@@ -70,13 +72,14 @@ static void write_input(struct server *server)
     ssize_t bytes = input->size ? write(end, input->data, input->size) : 0;
     if (bytes > 0)
         hive_buffer_consume(input, (size_t)bytes);
-    else if (bytes < 0 && (errno != EAGAIN || !server->process.pid)) /* it reads no more */
+    else if (bytes < 0 && (errno != EAGAIN || !server->process.pid)) /* the command reads no more */
         hive_buffer_clear(input);
     if (end >= 0 && !input->size && server->has_input_ended && !server->process.has_terminal)
         close_end(server, STDIN_FILENO);
 }
 
-/* After the end of the command, all that it has written is in the pipe. */
+/* Reads the command's stream `number` into its buffer, up to the size of a part. Once the command has ended,
+ * all that it has written is in the pipe, so an empty pipe is closed. */
 static void read_output(struct server *server, int number)
 {
     struct hive_buffer *output = &server->buffers[number];
@@ -131,14 +134,16 @@ static void release(struct held *held, const char *json)
     held->request = NULL;
 }
 
-/* An empty answer makes the client repeat its request. */
+/* Keeps `request` unanswered for up to COMMAND_SERVER_HOLD_MS. A request that was held before gets an empty
+ * answer, which makes the client repeat it. */
 static void hold(struct held *held, struct hive_request *request)
 {
     release(held, "{}");
     *held = (struct held){request, hive_clock_monotonic_ms() + COMMAND_SERVER_HOLD_MS};
 }
 
-/* False if there is nothing new. */
+/* Moves the buffered output into the next numbered part, with the exit code if the command has ended. Returns
+ * false if there is nothing new to send. */
 static bool make_part(struct server *server)
 {
     static const char *const names[] = {[STDOUT_FILENO] = "stdout", [STDERR_FILENO] = "stderr"};
@@ -191,7 +196,7 @@ static int take_write(struct server *server, struct hive_request *request, const
         }
         server->written = number;
         server->has_input_ended = !input->size;
-        if (server->has_input_ended && server->process.has_terminal) /* the first may only end a line */
+        if (server->has_input_ended && server->process.has_terminal) /* the first EOF may only end a line */
             hive_buffer_append(input, (char[]){CEOF, CEOF}, 2);
     }
     hold(&server->writer, request);
@@ -311,7 +316,8 @@ static void serve(struct server *server)
     uv_run(&server->loop, UV_RUN_DEFAULT);
 }
 
-/* Returns a descriptor for all signals: the task's stop signal, which it gets, too, can be any. */
+/* Detaches this child from the supervisor's descriptors, makes it a subreaper, and returns a signalfd for all
+ * signals. All are blocked because this process also gets the task's stop signal, which can be any. */
 static int leave_supervisor(void)
 {
     sigset_t all;

@@ -7,13 +7,15 @@
 
 #include "supervisor/launch.h"
 
-/* The task is ending. The supervisor blocks this signal, so it cannot arrive too early. */
+/* The signal that the task is ending. The supervisor blocks it, so it cannot arrive before a server is
+ * ready. */
 #define COMMAND_SERVER_END SIGTERM
 
 /* The longest time for which a request is held. */
 #define COMMAND_SERVER_HOLD_MS 1000
 
-/* In a child of the supervisor. `folder` is relative to the task's directory. */
+/* Runs the command that was submitted in `folder`, serves its client, and exits. Call it in a child of the
+ * supervisor. `folder` is relative to the task's directory. */
 _Noreturn void command_server_main(const struct launch *launch, const char *folder);
 
 #endif

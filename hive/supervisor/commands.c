@@ -14,7 +14,7 @@
 
 #define FOLDER  "commands"
 #define REQUEST "request"
-/* Far longer than a signed request is valid. */
+/* How long the name of an ended command is remembered. This is far longer than a signed request is valid. */
 #define REMEMBER_S 3600
 
 static bool is_running(const char *directory, struct task_status *status)
@@ -22,7 +22,8 @@ static bool is_running(const char *directory, struct task_status *status)
     return task_status_read(directory, status, NULL) == 0 && status->state == FSM_TASK_RUNNING;
 }
 
-/* On a full disk, a user needs a command to delete something. A short link takes no block. */
+/* Writes the request `text` to a new folder in /dev/shm, and makes `folder` a link to it. Returns false if
+ * that fails. On a full disk, a user needs a command to delete something, and a short link takes no block. */
 static bool submit_in_memory(const char *folder, const char *text)
 {
     char memory[] = "/dev/shm/hive-command-XXXXXX";
@@ -82,6 +83,8 @@ static void add_server(struct commands *commands, pid_t pid)
     commands->servers[place] = hive_process_of(pid);
 }
 
+/* Forks a server if `folder` has a new request. Removes the folder if its command ended more than REMEMBER_S
+ * ago. */
 static void visit(struct commands *commands, const struct launch *launch, const char *folder)
 {
     char *request = hive_format("%s/" REQUEST, folder), *taken = hive_format("%s/" COMMANDS_TAKEN, folder);

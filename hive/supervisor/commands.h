@@ -22,11 +22,13 @@
 
 /* ---- the drone ---- */
 
-/* Submits the request, unless one had this name. 0; -ESRCH if the program does not run; -ENOTSUP if its
- * supervisor is too old; or another negative errno. */
+/* Submits a command to the supervisor of the task in `directory`, unless a command with this name was
+ * submitted before. Returns 0, -ESRCH if the program does not run, -ENOTSUP if its supervisor is too old, or
+ * another negative errno. */
 int commands_submit(const char *directory, const char *name, const cJSON *request);
 
-/* A descriptor of the command's folder; -ESRCH if it has ended; or another negative errno. */
+/* Opens the folder of the command `name`, and returns its descriptor. Returns -ESRCH if the command has
+ * ended, or another negative errno. */
 int commands_open(const char *directory, const char *name);
 
 /* ---- the supervisor, in the task's directory ---- */
@@ -38,10 +40,10 @@ struct commands {
 
 void commands_init(struct commands *commands);
 
-/* Starts all that were submitted. */
+/* Forks a server for each command that was submitted and has not been started yet. */
 void commands_start(struct commands *commands, const struct launch *launch);
 
-/* Makes all of them end within a second, and releases the list. */
+/* Signals the servers of all commands to end, which they do within a second, and frees the list. */
 void commands_end(struct commands *commands);
 
 #endif

@@ -35,7 +35,8 @@ struct access_list {
     size_t count;
 };
 
-/* Adds rights to an entry, which is created if necessary. True if that is a change. */
+/* Adds rights to the entry of the access control list with this tag and id, and creates the entry if
+ * necessary. Returns true if the entry's rights have changed. */
 static bool allow(struct access_list *list, uint16_t tag, uint32_t id, unsigned rights)
 {
     struct posix_acl_xattr_entry *entry = list->stored.entries, *end = entry + list->count;
@@ -52,7 +53,8 @@ static bool allow(struct access_list *list, uint16_t tag, uint32_t id, unsigned 
     return entry->e_perm != before;
 }
 
-/* 0, or -1 and errno. */
+/* Gives the user the right to pass through `directory`, by an entry in its access control list. Returns 0, or
+ * -1 with errno set. */
 static int let_pass(int directory, uid_t user)
 {
     struct access_list list = {.stored.header.a_version = htole32(POSIX_ACL_XATTR_VERSION)};
@@ -103,7 +105,8 @@ int data_access_grant(const char *data, uid_t user, gid_t group)
     return 0;
 }
 
-/* The length of the first directory above `path` that the user cannot pass, or 0. */
+/* Returns the length of the first prefix of `path` that is a directory which the user cannot pass, or 0 if
+ * there is none. */
 static size_t find_closed(const char *path, uid_t user)
 {
     size_t closed = 0;
@@ -119,8 +122,8 @@ static size_t find_closed(const char *path, uid_t user)
     return closed;
 }
 
-/* Hides the closed directory above `path`, and makes a new way to `directory`. The way to an earlier path
- * may have hidden it already. */
+/* Mounts an empty tmpfs over the directory above `path` that the user cannot pass, and binds `directory` at
+ * `path` inside it. The call for an earlier path may have mounted the tmpfs already. */
 static void bypass(const char *path, int directory, uid_t user)
 {
     char way[PATH_MAX], source[32];
@@ -140,8 +143,9 @@ static void bypass(const char *path, int directory, uid_t user)
     mount(source, path, NULL, MS_BIND | MS_REC, NULL);
 }
 
-/* Without the right to mount, as in a container, the directories of the drone's launcher can still be opened.
- * The files in them are readable by their owner only. */
+/* Lets the user pass through the directories of the launcher that has started the drone. That works even
+ * without the right to mount, as in a container. The files in these directories are readable by their owner
+ * only. */
 static void pass_launcher(uid_t user)
 {
     static const char *const names[] = {"..", ".", "data"};

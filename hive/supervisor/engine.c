@@ -24,7 +24,8 @@ bool engine_has_container(const char *directory)
     return has_id;
 }
 
-/* Runs the command in this file. Returns a pipe that gets its exit status as a line, or -1. */
+/* Starts the engine's command that is saved in the file `name`, in the background. Returns a pipe that gets
+ * the command's exit status as a line, or -1. */
 static int begin_command(const char *directory, const char *name)
 {
     /* The shell in the background has the pipe until the command has ended. */

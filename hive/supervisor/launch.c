@@ -24,7 +24,8 @@
 
 #define DESCRIPTORS 1024 /* the usual soft limit: programs that use select() rely on it */
 
-/* Sets the variable, and replaces it in the arguments and in other variables, as in PORT=$PORT_http. */
+/* Sets an environment variable, and expands references to it in the program's arguments and in other
+ * variables, as in PORT=$PORT_http. */
 static void pass_variable(const struct launch *launch, const char *name, const char *value)
 {
     setenv(name, value, 1);
@@ -65,8 +66,9 @@ static bool has_files(const struct exec_spec *spec)
     return spec->files || spec->project;
 }
 
-/* Becomes the user that the program wants. Its own directory is below one that only the drone's user can
- * enter, so it is made the present one before. 0, or -1 and errno, which is 0 if there is no such user. */
+/* Switches this process to the program's user, and gives that user access to the task's streams and
+ * directories. The working directory lies below one that only the drone's user can enter, so the caller
+ * changes to it first. Returns 0, or -1 with errno set, which is 0 if there is no such user. */
 static int become_user(const struct launch *launch)
 {
     const struct passwd *user = find_user(launch->spec->user);
@@ -93,8 +95,8 @@ static int become_user(const struct launch *launch)
     return setenv("LOGNAME", user->pw_name, 1);
 }
 
-/* glibc's posix_spawn has left its own signals, 32 and 33, ignored, and its sigaction refuses to change
- * them. */
+/* Resets all signals to their default actions, and unblocks them. It uses the system call, because glibc's
+ * posix_spawn has left its own signals, 32 and 33, ignored, and its sigaction refuses to change them. */
 static void reset_signals(void)
 {
     static const struct sigaction by_default; /* zeros mean the same in the kernel's smaller struct */
@@ -105,7 +107,9 @@ static void reset_signals(void)
     sigprocmask(SIG_SETMASK, &none, NULL);
 }
 
-/* A container may have any user. Others cannot pass the task's directory above. False, and errno. */
+/* Writes the files of the task's description into the current directory. Returns false, with errno set, if
+ * that fails. A container may run as any user, so its files are open to all; other users cannot pass the
+ * task's directory above them. */
 static bool write_files(const struct launch *launch)
 {
     if (launch->is_container && chmod(".", 0777) < 0)
@@ -114,8 +118,9 @@ static bool write_files(const struct launch *launch)
     return !errno;
 }
 
-/* In the new process. Returns only if the program cannot be run: which step has failed, with the reason in
- * errno. Of its standard streams, -1 is an empty input, or errors that go to the output. */
+/* Gives this child process the task's streams, user, directory, environment and limits, and executes the
+ * program. Returns only after a failure, with the step that has failed and the reason in errno. In `streams`,
+ * -1 means an empty input, or errors that go to the output. */
 static enum start_step launch_become(const struct launch *launch, const int streams[3])
 {
     const struct exec_spec *spec = launch->spec;
@@ -178,7 +183,7 @@ enum start_step launch_become_guest(const struct launch *launch, char **argv, co
     return launch_become(&guest, streams);
 }
 
-/* Opens the file that execvp has found; or returns NULL. */
+/* Opens the file that execvp would run for `name`, searching $PATH. Returns NULL if there is none. */
 static FILE *open_program(const char *name)
 {
     const char *folders = strchr(name, '/') ? NULL : getenv("PATH");
@@ -210,7 +215,8 @@ void launch_explain_interpreter(const char *program, char hint[LAUNCH_HINT_BYTES
                  " (the file exists, but the interpreter %s in its first line does not)", path);
 }
 
-/* What the user may not know about a program that was not found. */
+/* Returns a hint on why the task's program was not found, to be appended to the error message. The hint may
+ * be empty. */
 static const char *explain_missing(const struct exec_spec *spec)
 {
     const char *name = spec->argv[0];
@@ -237,7 +243,9 @@ void launch_fail(struct task_status *status, uint32_t exit_code, const char *wha
     free(detail);
 }
 
-/* Only the drone's user can read the cache. The program's user gets the directory afterwards. */
+/* Unpacks the task's project from the cache into its working directory. Returns false, with the reason in
+ * `status`, if that fails. The supervisor does this because only the drone's user can read the cache. The
+ * program's user gets the directory afterwards. */
 static bool write_project(const struct launch *launch, struct task_status *status)
 {
     const struct passwd *user = launch->spec->user && geteuid() == 0 ? find_user(launch->spec->user) : NULL;

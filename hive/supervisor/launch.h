@@ -7,12 +7,12 @@
 #include "description/exec_spec.h"
 #include "supervisor/task_directory.h"
 
-/* What the new process gets. Nothing is owned. */
+/* The settings of a new process. The struct owns nothing that it points to. */
 struct launch {
     const struct exec_spec *spec;
     const char *work;  /* the task's own working directory */
-    const char *group; /* its control group, or NULL */
-    const char *data;  /* its lasting directory, or empty */
+    const char *group; /* the task's control group, or NULL */
+    const char *data;  /* the task's lasting directory, or empty */
     const char *ports; /* see ports.h */
     char *mark;        /* see supervisor_mark */
     bool is_container;
@@ -23,24 +23,25 @@ struct launch {
 /* What can fail before the program runs. */
 enum start_step { STEP_RUN, STEP_INTERPRETER, STEP_CWD, STEP_USER, STEP_DATA, STEP_FILES };
 
-/* Turns the new process into another program beside the task's own, whose files stay as they are. Returns the
- * step that has failed, with the reason in errno. In `streams`, -1 is an empty input, or errors that go to
- * the output. */
+/* Executes `argv` in this child process as a guest: a program that runs beside the task's own, with its
+ * settings, but does not write the task's files again. Returns only after a failure, with the step that has
+ * failed and the reason in errno. In `streams`, -1 means an empty input, or errors that go to the output. */
 enum start_step launch_become_guest(const struct launch *launch, char **argv, const int streams[3]);
 
-/* After STEP_INTERPRETER, in the same process: what is missing, to follow the text of the errno. */
 #define LAUNCH_HINT_BYTES 256
+/* Writes to `hint` why a program whose file exists cannot be run, such as a missing interpreter. The hint is
+ * meant to follow the text of the errno. Call it after STEP_INTERPRETER, in the same process. */
 void launch_explain_interpreter(const char *program, char hint[LAUNCH_HINT_BYTES]);
 
-/* Starts the program, and closes its `streams`. Returns its pid. 0: it does not run, and the status says
- * why. */
+/* Starts the task's program, closes its `streams` in this process, and returns its pid. Returns 0 if the
+ * program does not run, with the reason in `status`. */
 pid_t launch_program(const struct launch *launch, const int streams[3], struct task_status *status);
 
 /* Sets the status of a program that was not started: "cannot WHAT NAME: ERRNO HINT". */
 void launch_fail(struct task_status *status, uint32_t exit_code, const char *what, const char *name, int code,
                  const char *hint);
 
-/* Such as "ended by SIGKILL". */
+/* Writes a text such as "ended by SIGKILL" for the signal `number`. */
 void launch_describe_signal(int number, char *text, size_t bytes);
 
 #endif

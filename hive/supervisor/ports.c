@@ -14,8 +14,9 @@
 #include "hive/memory.h"
 #include "hive/random.h"
 
-/* A program may bind its port late, or only for UDP. So that no other task gets it meanwhile, this process
- * keeps a Unix socket with a name for it until its end. Returns false if another one has that name. */
+/* Reserves the port against other tasks until this process ends, by binding an abstract Unix socket that is
+ * named after it. Returns false if another process has reserved it. A program may bind its port late, or only
+ * for UDP. */
 static bool reserve_port(int port)
 {
     struct sockaddr_un name = {.sun_family = AF_UNIX};
@@ -50,7 +51,8 @@ static bool is_free(uint16_t port)
            !is_taken(AF_INET6, SOCK_STREAM, port) && !is_taken(AF_INET6, SOCK_DGRAM, port);
 }
 
-/* Odd ports come first, since Linux prefers the even ones for outgoing connections. */
+/* Returns a random free port of the range and reserves it, or returns -EADDRINUSE. Odd ports come first,
+ * since Linux prefers the even ones for outgoing connections. */
 static int choose_port(struct port_range range)
 {
     int count = range.last - range.first + 1, start = (int)hive_random_below((uint64_t)count);

@@ -10,20 +10,20 @@ struct port_range {
     int first, last;
 };
 
-/* What Linux uses for sockets without a port of their own, so no standard service is among them. */
+/* The range that Linux uses for sockets without a port of their own, so no standard service is in it. */
 #define PORTS_DEFAULT_RANGE "32768-60999"
 
-/* Reads "FIRST-LAST". 0 or -EINVAL. */
+/* Parses a range of ports, "FIRST-LAST". Returns 0 or -EINVAL. */
 int ports_parse_range(const char *text, struct port_range *range);
 
-/* Chooses a free port for each of the names, and reserves it until this process ends. 0; -EADDRINUSE if the
- * range has too few; or another negative errno. */
+/* Chooses a free port for each of the names, writes the list to `ports`, and reserves the ports until this
+ * process ends. Returns 0, -EADDRINUSE if the range has too few, or another negative errno. */
 int ports_choose(struct port_range range, const cJSON *names, char ports[HIVE_TASK_PORTS_BYTES]);
 
 /* Reserves ports that an earlier supervisor has chosen. */
 void ports_reserve(const char *ports);
 
-/* The number of the port with this name; 0: there is none. */
+/* Returns the number of the port with this name in the list `ports`, or 0 if there is none. */
 int ports_find(const char *ports, const char *name);
 
 #endif

@@ -14,7 +14,7 @@
 
 #define FIRST_CLIENT_MS 3000
 #define CLIENT_GONE_MS  30000
-#define LOOK_MS         20 /* between looks at the files of the client */
+#define LOOK_MS         20 /* the interval for polling the client's files */
 
 #define READ_BYTES (64 * 1024)
 #define PIPE_BYTES (1024 * 1024) /* the most that a program can leave in a pipe, by default */
@@ -70,7 +70,7 @@ int streams_open(struct streams *streams, const struct exec_spec *spec, bool is_
                  int program[STREAMS])
 {
     program[STDIN_FILENO] = program[STDERR_FILENO] = -1;
-    int result = spec->has_tty && !is_container /* its engine makes the terminal */
+    int result = spec->has_tty && !is_container /* a container's engine makes the terminal */
                      ? open_terminal(&streams->ends[STDOUT_FILENO], &program[STDOUT_FILENO])
                      : open_pipe(&streams->ends[STDOUT_FILENO], &program[STDOUT_FILENO]);
     if (!result && spec->is_piped)
@@ -96,7 +96,8 @@ static bool has_client(const struct streams *streams)
     return hive_clock_monotonic_ms() < (renewed_ms ? renewed_ms + CLIENT_GONE_MS : streams->first_client_ms);
 }
 
-/* The previous file is removed when the current one is full. Room stays for streams_drain. */
+/* Returns true if output must stay in its pipe, because the current file is nearly full and a client has not
+ * yet received the previous file, which would then be removed. Room stays for streams_drain. */
 static bool must_hold(const struct streams *streams, const struct task_output *output)
 {
     return output->bytes - output->start + READ_BYTES + PIPE_BYTES > output->most && has_client(streams) &&
@@ -139,7 +140,7 @@ static void copy_output(struct streams *streams, int number)
 
 void streams_copy(struct streams *streams, const struct pollfd events[STREAMS])
 {
-    if (events[STDIN_FILENO].revents & POLLERR) { /* the program has closed it */
+    if (events[STDIN_FILENO].revents & POLLERR) { /* the program has closed its input */
         close_end(streams, STDIN_FILENO);
     } else if (events[STDIN_FILENO].revents) {
         ssize_t bytes = write(streams->ends[STDIN_FILENO], streams->input.data, streams->input.size);
