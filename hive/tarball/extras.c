@@ -31,7 +31,8 @@ struct record {
     const char *key, *value, *end;
 };
 
-/* False at the end, and at a malformed record. A NUL follows the records. */
+/* Parses the pax record at `*at` into `record`, and advances `*at`. Returns false at `end`, and at a
+ * malformed record. A NUL must follow the records. */
 static bool next_record(struct record *record, const char **at, const char *end)
 {
     char *blank;
@@ -44,7 +45,8 @@ static bool next_record(struct record *record, const char **at, const char *end)
     return sign != NULL;
 }
 
-/* The value of the first record whose key and "=" begin with this text; or NULL. Owned by the caller. */
+/* Returns the value of the first pax record that begins with `start`, such as "path=", or NULL. The caller
+ * frees the value. */
 static char *find_record(const struct hive_buffer *records, const char *start)
 {
     struct record record;
@@ -54,7 +56,8 @@ static char *find_record(const struct hive_buffer *records, const char *start)
     return NULL;
 }
 
-/* A record takes precedence over the field. */
+/* Returns a number of the current member: the value of its pax record `key` if there is one, or else the
+ * octal `field` of its header. */
 static uint64_t number_of(const struct extras *extras, const char *key, const char *field, size_t bytes)
 {
     char *text = find_record(&extras->records, key), *octal = hive_memdup(field, bytes);
@@ -66,7 +69,8 @@ static uint64_t number_of(const struct extras *extras, const char *key, const ch
 
 #define NUMBER(field) number_of(extras, #field "=", header->field, sizeof header->field)
 
-/* A user of the machine has a name, and may have another number here. */
+/* Returns the id of the member's owner on this machine. The owner's name takes precedence, since the user may
+ * have another number here. */
 static uid_t user_of(const struct extras *extras, const struct header *header)
 {
     struct passwd entry, *found = NULL;
@@ -101,7 +105,8 @@ static void add_member(struct extras *extras, const struct header *header)
     free(path);
 }
 
-/* How many bytes `extras->header` must have. */
+/* Returns the size at which `extras->header` is complete: one block, and the pax records if it announces
+ * any. */
 static size_t wanted_bytes(const struct extras *extras)
 {
     const struct header *header = (const struct header *)extras->header.data;
@@ -143,7 +148,8 @@ void extras_finish(struct extras *extras)
     hive_buffer_finish(&extras->members);
 }
 
-/* A descriptor with O_PATH, which was reached through no link; or -1. */
+/* Opens `path` below `root` with O_PATH, without following a symbolic link or "..". Returns the descriptor,
+ * or -1. */
 static int open_below(const char *root, const char *path)
 {
     char *copy = hive_strdup(path), *rest = copy;
@@ -159,7 +165,8 @@ static int open_below(const char *root, const char *path)
     return file;
 }
 
-/* As in tar, it is no error if the file system has no attributes. */
+/* Sets the extended attributes (user.*) of the pax `records` on the file `path`. As in tar, it is no error if
+ * the file system has no attributes. */
 static void set_attributes(const char *path, const char *records, size_t bytes)
 {
     struct record record;
@@ -177,6 +184,9 @@ static void set_attributes(const char *path, const char *records, size_t bytes)
     }
 }
 
+/* Gives one unpacked file the attributes and the group of its member. The owner cannot be changed, so a file
+ * of another user than root gets that user's rights for everybody. Returns -EPERM if a file of another user
+ * was private. */
 static int apply(int file, const struct member *member, const char *records)
 {
     char path[32];

@@ -1,5 +1,6 @@
-/* What GNU tar cannot restore unless it is root: the attributes (user.*) of read-only files, on which version
- * 1.34 fails, and other owners. They are collected while the archive passes, and applied afterwards. */
+/* Extras are what GNU tar cannot restore unless it is root: the attributes (user.*) of read-only files, on
+ * which version 1.34 fails, and other owners. They are collected while the archive passes to tar, and applied
+ * afterwards. */
 #ifndef TARBALL_EXTRAS_H
 #define TARBALL_EXTRAS_H
 
@@ -9,7 +10,7 @@
 #include "hive/buffer.h"
 #include "hive/error.h"
 
-/* Begins zeroed, except for `needs_owners`. */
+/* The extras that were collected from one archive. The caller zeroes the struct, and sets `needs_owners`. */
 struct extras {
     bool needs_owners;
     /* The header that is arriving, with its pax records if it has any; and the records for the next one. */
@@ -21,11 +22,12 @@ struct extras {
 
 void extras_finish(struct extras *extras);
 
-/* Takes the next bytes of the archive, which may be malformed. */
+/* Scans the next bytes of the archive, which may be malformed, and collects the extras of its members. */
 void extras_read(struct extras *extras, const char *data, size_t bytes);
 
-/* Changes nothing outside `root`. A file whose owner cannot be set is opened to that user if everybody could
- * read it before. Returns 0, or a negative errno and a message. */
+/* Applies the collected attributes and owners to the unpacked files below `root`, and changes nothing outside
+ * it. A file whose owner cannot be set is opened to that user if everybody could read it before. Returns 0,
+ * or a negative errno and a message. */
 int extras_apply(const struct extras *extras, const char *root, struct hive_error *error);
 
 #endif

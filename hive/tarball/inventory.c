@@ -22,13 +22,15 @@
 
 struct walk {
     struct inventory *inventory;
-    struct inventory_progress *progress; /* NULL: a file's size and time stand for its contents */
+    /* With NULL, a file's size and time stand for its contents. */
+    struct inventory_progress *progress;
     char *buffer;
     size_t root_bytes;
     bool may_open;
 };
 
-/* Returns how many of the bytes count. */
+/* Adds the checksums of the blocks in `data`, which lies at `offset` of its file, to `*sum`. Blocks of zeros
+ * are skipped. Returns the size of the other blocks. */
 static uint64_t add_blocks(const char *data, size_t bytes, uint64_t offset, uint64_t *sum)
 {
     static const char zeros[BLOCK_BYTES];
@@ -56,7 +58,7 @@ static int add_contents(const struct walk *walk, int file, const struct stat *st
         if (bytes < 0)
             return -errno;
         if (bytes != MIN((off_t)READ_BYTES, status->st_size - offset))
-            return -EBUSY; /* its size has changed */
+            return -EBUSY; /* the file's size has changed */
         uint64_t counted = add_blocks(walk->buffer, (size_t)bytes, (uint64_t)offset, sum);
         walk->inventory->bytes += counted / MAX(status->st_nlink, 1);
         walk->progress->bytes = walk->inventory->bytes;

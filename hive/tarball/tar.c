@@ -14,19 +14,21 @@
 #include "options/words.h"
 
 #define PIPE_BYTES (1024 * 1024)
-/* In the first header of an archive. */
+/* Offsets in the first header of an archive, and the type of a global pax header. */
 #define TYPE_AT     156
 #define MAGIC_AT    257
 #define TYPE_GLOBAL 'g'
 
-/* `make static` packs one, since a small system has only the tar of BusyBox. */
+/* Returns the name or path of the tar program, which the caller frees. `make static` packs its own tar, since
+ * a small system has only that of BusyBox. */
 static char *program(void)
 {
     char packed[PATH_MAX];
     return hive_process_is_packed(packed) ? hive_format("%s/hive-tar", dirname(packed)) : hive_strdup("tar");
 }
 
-/* Without $TAR_OPTIONS, and without a locale that would convert names. */
+/* Returns the environment for tar, which the caller frees. It has only $PATH: no $TAR_OPTIONS, and no locale
+ * that would convert names. */
 static char **environment(void)
 {
     struct words variables = {0};
@@ -53,7 +55,8 @@ int tar_check(struct hive_error *error)
     return status;
 }
 
-/* `stream` is the standard stream of tar that has the archive. */
+/* Starts tar with `options` in the directory `root`. `stream` is the standard stream of tar that carries the
+ * archive. */
 static int start(struct tar *tar, const char *root, const char *const *options, int stream,
                  struct hive_error *error)
 {

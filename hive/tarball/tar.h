@@ -7,31 +7,36 @@
 #include "hive/process.h"
 #include "tarball/inventory.h"
 
-/* No archive is shorter. The first of these bytes have the label, and the last ones are zeros. */
+/* No archive is shorter than this. An archive has its label within this many bytes, and ends with this many
+ * zeros. */
 #define TAR_EDGE_BYTES 1024
 
 struct tar {
     struct hive_process process;
-    /* A non-blocking pipe with the archive; -1: the caller has taken it. */
+    /* A non-blocking pipe with the archive, or -1 once the caller has taken the pipe. */
     int archive;
     int messages;
 };
 
-/* Fails if this machine has no GNU tar. */
+/* Checks that this machine has GNU tar, and returns -ENOENT if it does not. */
 int tar_check(struct hive_error *error);
 
-/* With `has_names`, owners are stored by name and number, else by number alone. */
+/* Starts tar to pack the tree at `root`, with the label of `inventory`. The caller reads the archive from
+ * `tar->archive`. With `has_names`, owners are stored by name and number, and otherwise by number alone. */
 int tar_pack(struct tar *tar, const char *root, const struct inventory *inventory, bool has_names,
              struct hive_error *error);
 
-/* `root` must be empty: only then does tar write nothing outside of it. Only root sets owners, and nobody
+/* Starts tar to unpack into `root` the archive that the caller writes to `tar->archive`. `root` must be
+ * empty: only then does tar write nothing outside of it. tar sets owners only if it runs as root, and never
  * sets attributes: see extras.h. */
 int tar_unpack(struct tar *tar, const char *root, struct hive_error *error);
 
-/* Closes the archive, and waits for the result. Kills tar once the descriptor `cancel` is readable. */
+/* Closes the pipe with the archive, waits for tar to end, and returns -EIO with its message if it has failed.
+ * Kills tar once the descriptor `cancel` is readable. */
 int tar_end(struct tar *tar, int cancel, struct hive_error *error);
 
-/* Reads the label from the beginning of an archive. -ENOENT: another program has made it. */
+/* Reads the label from the beginning of an archive into `inventory`. Returns -ENOENT if another program has
+ * made the archive, and -EINVAL if it is no tar archive or the label is damaged. */
 int tar_read_label(const char *head, size_t bytes, struct inventory *inventory, struct hive_error *error);
 
 #endif
