@@ -4,7 +4,7 @@
 #include <errno.h>
 #include <string.h>
 
-/* Skips blanks, but not the end of the line. */
+/* Returns the position after the blanks at `at`, but does not pass the end of the line. */
 static const char *skip_blanks(const char *at)
 {
     size_t bytes = hive_text_blanks(at);
@@ -17,7 +17,7 @@ static bool is_line_end(const char *at)
     return !*at || *at == '\n';
 }
 
-/* The end of a value without quotes. `at` follows the '='. */
+/* Returns the end of a value without quotes, before any trailing blanks and comment. `at` follows the '='. */
 static const char *find_plain_end(const char *at)
 {
     for (const char *word; !is_line_end(word = skip_blanks(at)) && (*word != '#' || word == at);)
@@ -31,7 +31,8 @@ char hive_assignment_escape(char letter)
     return meanings[strchrnul(escapes, letter) - escapes];
 }
 
-/* Appends the value that begins with a quote. Returns its end, or NULL if it has none. */
+/* Appends the quoted value at `at` to `value`, without its quotes and with escapes replaced. Returns the
+ * position after the closing quote, or NULL if there is none. */
 static const char *take_quoted(const char *at, struct hive_buffer *value)
 {
     char quote = *at++;
@@ -43,7 +44,8 @@ static const char *take_quoted(const char *at, struct hive_buffer *value)
     return *at ? at + 1 : NULL;
 }
 
-/* Appends the value to the line's buffer. Messages do not quote it, since it may be a secret. */
+/* Parses the value that begins at `at`, and appends it to the line's buffer. Returns 0 or -EINVAL. Messages
+ * do not quote the value, since it may be a secret. */
 static int take_value(struct hive_lines *lines, const char *at, struct hive_assignment *assignment,
                       struct hive_error *error)
 {

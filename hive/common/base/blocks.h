@@ -1,5 +1,6 @@
-/* Memory for small objects that are freed in about the order of their allocation, such as log entries. They
- * share blocks, so whole pages become free. With malloc, they would leave holes between objects that stay. */
+/* An allocator for small objects that are freed in about the order of their allocation, such as log entries.
+ * The objects share blocks, so whole pages become free. With malloc, they would leave holes between objects
+ * that stay. */
 #ifndef INTERNAL_BLOCKS_H
 #define INTERNAL_BLOCKS_H
 
@@ -9,12 +10,12 @@
 
 #define BLOCKS_BYTES ((size_t)128 * 1024)
 
-/* Its objects follow, each after a pointer to the block. */
+/* The header of a block. The block's objects follow, each after a pointer to the block. */
 struct block {
     size_t references, used_bytes;
 };
 
-/* Zeroed at first. One thread at a time. */
+/* An allocator, which starts zeroed. Only one thread at a time may use it. */
 struct blocks {
     struct block *current;
 };
@@ -25,14 +26,14 @@ static inline void block_release(struct block *block)
         free(block);
 }
 
-/* Objects stay valid until they are freed. */
+/* Releases the allocator's current block. Objects that were allocated stay valid until they are freed. */
 static inline void blocks_finish(struct blocks *blocks)
 {
     block_release(blocks->current);
     blocks->current = NULL;
 }
 
-/* The result is aligned to 8 bytes. */
+/* Allocates an object of this size, aligned to 8 bytes. Free it with blocks_free. */
 static inline void *blocks_allocate(struct blocks *blocks, size_t bytes)
 {
     bytes = 8 + (bytes + 7) / 8 * 8;
@@ -57,7 +58,7 @@ static inline void *blocks_allocate(struct blocks *blocks, size_t bytes)
     return object;
 }
 
-/* NULL is allowed. */
+/* Frees an object of blocks_allocate, and its block once that is unused. NULL is allowed. */
 static inline void blocks_free(const void *object)
 {
     if (object)

@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
-/* Never fails, and is never freed. For any thread. */
+/* Returns the C locale. It never fails, and the result is never freed. Any thread may call it. */
 locale_t hive_c_locale(void);
 
 #undef isalnum

@@ -20,7 +20,8 @@ static bool has_children(void)
 
 void child_start(struct child *child, const struct spawn *spawn, const char *prefix)
 {
-    const int tick_ms = 10; /* of the start times, which tell the program's processes from older children */
+    /* The resolution of start times, which tell the command's processes from older children. */
+    const int tick_ms = 10;
     struct hive_error error;
     if (has_children())
         poll(NULL, 0, tick_ms);
@@ -83,7 +84,8 @@ void child_wake(const struct child *child)
     hive_process_continue_descendants(child->process.started_at);
 }
 
-/* Processes in other process groups get no signal from the terminal. */
+/* Stops the child's processes and then this process. They are stopped explicitly, since processes in other
+ * process groups get no signal from the terminal. */
 void child_suspend(const struct child *child, int number)
 {
     sigset_t stop;
@@ -113,6 +115,7 @@ bool child_has_received(const struct child *child, int number, int code, pid_t s
      * Timers and limits are for this process alone. */
     if (code == SI_KERNEL && (number == SIGINT || number == SIGQUIT || number == SIGHUP))
         return getpgid(child->process.pid) == getpgrp() && !(number == SIGHUP && getsid(0) == getpid());
-    const char *supervisor = getenv("HIVE_SUPERVISOR"); /* of a task: it signals all its processes */
+    /* A task's supervisor signals all processes of the task. */
+    const char *supervisor = getenv("HIVE_SUPERVISOR");
     return supervisor && strtol(supervisor, NULL, 10) == sender;
 }

@@ -42,7 +42,8 @@ struct cron {
 
 /* ---- parsing ---- */
 
-/* Returns -1 if there is no number in the range. */
+/* Reads a decimal number at `*at`, and advances `*at`. Returns the number, or -1 if there is none from `min`
+ * to `max`. */
 static int read_number(const char **at, int min, int max)
 {
     char *end;
@@ -138,7 +139,8 @@ static bool has(const struct cron *cron, int field, int value)
     return cron->values[field] >> value & 1;
 }
 
-/* If both day and weekday are restricted, either is enough. */
+/* Returns true if the schedule matches the month and day of `date`. If both day and weekday are restricted,
+ * either is enough. */
 static bool has_date(const struct cron *cron, const struct tm *date)
 {
     bool has_day = has(cron, DAY, date->tm_mday), has_weekday = has(cron, WEEKDAY, date->tm_wday);
@@ -146,7 +148,8 @@ static bool has_date(const struct cron *cron, const struct tm *date)
            (cron->has_star[DAY] || cron->has_star[WEEKDAY] ? has_day && has_weekday : has_day || has_weekday);
 }
 
-/* The first match after a local time; or one that is later than `end_s`. */
+/* Returns the first local time after `local_s` that matches the schedule, or INT64_MAX if there is none up to
+ * `end_s`. */
 static int64_t next_local_s(const struct cron *cron, int64_t local_s, int64_t end_s)
 {
     struct tm date;
@@ -162,7 +165,8 @@ static int64_t next_local_s(const struct cron *cron, int64_t local_s, int64_t en
     return local_s;
 }
 
-/* When a local time is due. It is not if the result is `after_s` or earlier. */
+/* Returns the Unix time at which the local time `local_s` is due, allowing for changes of the clocks. A
+ * result of `after_s` or earlier means that it is not due. */
 static int64_t due_s(const struct cron *cron, const struct hive_timezone *zone, int64_t local_s,
                      int64_t after_s)
 {
@@ -174,14 +178,15 @@ static int64_t due_s(const struct cron *cron, const struct hive_timezone *zone, 
         return by_old_s;
     if (follows_clock)
         return hive_timezone_offset_s(zone, by_new_s) == new_s ? by_new_s : after_s;
-    while (by_new_s < by_old_s && hive_timezone_offset_s(zone, by_new_s) != new_s) /* it is skipped */
+    /* The clocks skip this time. */
+    while (by_new_s < by_old_s && hive_timezone_offset_s(zone, by_new_s) != new_s)
         by_new_s += MINUTE_S;
     return by_new_s;
 }
 
 static int64_t next_s(const struct cron *cron, const struct hive_timezone *zone, int64_t after_s)
 {
-    /* Near a change, local times are out of order by this much. */
+    /* Near a change of the clocks, local times are out of order by this much. */
     int change_s =
         abs(hive_timezone_offset_s(zone, after_s - DAY_S) - hive_timezone_offset_s(zone, after_s + DAY_S));
     int64_t local_s = after_s + hive_timezone_offset_s(zone, after_s) - change_s;

@@ -6,7 +6,7 @@
 
 #define LARGEST_NUMBER ((INT64_C(1) << 53) - 1) /* above it, two whole numbers can be the same double */
 
-/* The field if it is a string, or else "". The document owns it. */
+/* Returns the field `name` of the object if it is a string, or else "". The document owns the text. */
 const char *json_text(const cJSON *object, const char *name);
 
 /* Returns true if `texts`, an array of strings or NULL, contains the string `wanted`. */
@@ -21,14 +21,18 @@ void json_append_text_or_null(struct hive_buffer *json, const char *name, const 
 /* Appends the struct at `source` as a whole object: the result of hive_json_append_fields in braces. */
 void json_append_struct(struct hive_buffer *json, const struct hive_json_field *fields, const void *source);
 
-/* Finds a field that is of the type which `is_type` checks. */
+/* Sets `*item` to the field `name` of the object, and checks its type with `is_type`. Returns 0, -ENOENT if
+ * the field is missing or null, or -EINVAL if it has another type. `type` names the expected type in the
+ * message. */
 int json_find_typed(const cJSON *object, const char *name, cJSON_bool (*is_type)(const cJSON *),
                     const char *type, const cJSON **item, struct hive_error *error);
 
-/* Sets a message with the line and column of `place` in `data`. Returns -EINVAL. */
+/* Sets a message that the text `data` is not JSON, with `cause` and the line and column of `place`. Returns
+ * -EINVAL. */
 int json_refuse_at(const char *data, const char *place, const char *cause, struct hive_error *error);
 
-/* The same for the first mistake in a text without NULs, which cJSON has read only up to `stop`. */
+/* Finds the first mistake in a text that cJSON has refused, and sets a message with its line, column and
+ * cause. cJSON has read the text up to `stop`, and the text has no NULs. Returns -EINVAL. */
 int json_refuse_syntax(const char *data, size_t bytes, const char *stop, struct hive_error *error);
 
 #endif

@@ -32,7 +32,7 @@ static bool begins_with(const struct scanner *scanner, const char *word)
            memcmp(scanner->at, word, strlen(word)) == 0;
 }
 
-/* Skips white space, and then the word if it is there. */
+/* Skips white space, and then `word` if it follows. Returns true if the word was there. */
 static bool take(struct scanner *scanner, const char *word)
 {
     while (scanner->at < scanner->end && strchr(" \t\r\n", *scanner->at))
@@ -42,6 +42,7 @@ static bool take(struct scanner *scanner, const char *word)
     return is_there;
 }
 
+/* Records a mistake at `at`, and returns false. A known mistake of the table replaces `cause`. */
 static bool fail(struct scanner *scanner, const char *at, const char *cause)
 {
     scanner->at = at;
@@ -52,7 +53,7 @@ static bool fail(struct scanner *scanner, const char *at, const char *cause)
     return false;
 }
 
-/* After the opening quote. */
+/* Scans the rest of a string whose opening quote has been read. Returns false if it has a mistake. */
 static bool scan_string(struct scanner *scanner)
 {
     for (const char *at = scanner->at; at < scanner->end && *at != '\n'; at++) {
@@ -84,7 +85,8 @@ static bool scan_name(struct scanner *scanner)
 
 static bool scan_value(struct scanner *scanner);
 
-/* After the opening bracket. */
+/* Scans the rest of an object or array whose opening bracket has been read. Returns false if it has a
+ * mistake. */
 static bool scan_items(struct scanner *scanner, bool is_object)
 {
     const char *start = scanner->at - 1, *closing = is_object ? "}" : "]", *comma = NULL;
@@ -128,7 +130,7 @@ int json_refuse_at(const char *data, const char *place, const char *cause, struc
 int json_refuse_syntax(const char *data, size_t bytes, const char *stop, struct hive_error *error)
 {
     struct scanner scanner = {.at = data, .end = data + bytes};
-    take(&scanner, "\ufeff"); /* as cJSON does */
+    take(&scanner, "\ufeff"); /* cJSON also skips a byte order mark */
     if (scan_value(&scanner) && take(&scanner, "") && scanner.at < scanner.end)
         fail(&scanner, scanner.at, "unexpected text after the end");
     if (!scanner.cause)

@@ -120,7 +120,8 @@ static int read_items(const cJSON *object, const struct hive_json_field *field, 
     return 0;
 }
 
-/* -ENOENT: missing or null. */
+/* Reads one field of the object into its member of the struct `target`. Returns 0, -ENOENT if the field is
+ * missing or null, or -EINVAL. */
 static int read_field(const cJSON *object, const struct hive_json_field *field, char *target,
                       struct hive_error *error)
 {
@@ -152,7 +153,8 @@ static int read_field(const cJSON *object, const struct hive_json_field *field, 
     return result;
 }
 
-/* Whether the result of reading the field is acceptable. Records that it is present. */
+/* Returns true if `result`, from reading the field, is acceptable: a success, or a missing field that is
+ * optional. After a success, it sets the field's flag of presence in `target`. */
 static bool accept_field(const struct hive_json_field *field, int result, void *target)
 {
     if (!result && field->present)
@@ -213,7 +215,8 @@ static bool is_list(const struct hive_json_field *field)
     return field->type == HIVE_JSON_LIST || field->type == HIVE_JSON_MAP;
 }
 
-/* Lists are compared as bytes, so a list with strings always differs. */
+/* Returns true if the field may differ between the structs `before` and `now`. Lists are compared as bytes,
+ * so a list with strings always differs, and so does an object. */
 static bool differs(const struct hive_json_field *field, const char *before, const char *now)
 {
     const char *left = before + field->offset, *right = now + field->offset;
@@ -293,7 +296,7 @@ static void append_value(struct hive_buffer *json, const struct hive_json_field 
     case HIVE_JSON_NUMBER:
         hive_buffer_format(json, "%" PRId64, *(const int64_t *)member);
         break;
-    case HIVE_JSON_REAL: /* 15 digits: a decimal number that was read is written as it was */
+    case HIVE_JSON_REAL: /* with 15 digits, a number that was read is written unchanged */
         hive_buffer_format(json, "%.15g", *(const double *)(const void *)member);
         break;
     case HIVE_JSON_CHOICE:
@@ -308,7 +311,8 @@ static void append_value(struct hive_buffer *json, const struct hive_json_field 
     }
 }
 
-/* An object without changes is left out. */
+/* Appends a field that is a nested object. With `before`, it has only the members that have changed and the
+ * required ones, and is left out if it would be empty. */
 static void append_object(struct hive_buffer *json, const struct hive_json_field *field, const char *before,
                           const char *source)
 {

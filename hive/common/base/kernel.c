@@ -15,10 +15,11 @@
 
 #define RANGE_CLOSE_ON_EXEC 4U /* CLOSE_RANGE_CLOEXEC */
 
-/* The pause between two looks at a process grows with the wait, so that long ones cost little. */
+/* The pause between two checks of a process grows up to this, so that long waits cost little. */
 #define PAUSE_MAX_MS 100
 
-/* EPERM is what filters answer to calls that they do not know. */
+/* Returns true if the errno `code` means that a system call is not available here. Filters answer EPERM to
+ * calls that they do not know. */
 static bool is_unavailable(int code)
 {
     return code == ENOSYS || code == EPERM || code == ENODEV;
@@ -29,7 +30,8 @@ struct watch {
     int socket; /* the other end is the caller's */
 };
 
-/* Ends with the process, or when the caller closes its end. */
+/* Runs as a thread that replaces a pidfd: polls the process, and shuts down the watch's socket once the
+ * process has ended. It also ends when the caller closes the other end. */
 static void *watch_by_polling(void *argument)
 {
     struct watch *watch = argument;

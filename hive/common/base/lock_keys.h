@@ -1,4 +1,5 @@
-/* What a key with a lease is, by its name. The state machine uses this, so a change needs a new format. */
+/* Recognizes the keys of locks and elections, and the tickets of their waiters, by their names. The state
+ * machine uses these functions, so a change needs a new format. */
 #ifndef INTERNAL_LOCK_KEYS_H
 #define INTERNAL_LOCK_KEYS_H
 

@@ -7,7 +7,8 @@
 
 enum { NAME_BYTES_MAX = 63 }; /* longer names are not compared; no option or verb comes near */
 
-/* The number of letters to insert, remove, replace or swap with their neighbour to get from `a` to `b`. */
+/* Returns the number of letters to insert, remove, replace or swap with their neighbour to get from `a` to
+ * `b`. Returns SIZE_MAX if a name is too long. */
 static size_t edit_distance(const char *a, const char *b)
 {
     /* distances between the first i letters of `a` and the first j of `b` */
@@ -29,7 +30,8 @@ static size_t edit_distance(const char *a, const char *b)
     return table[a_bytes][b_bytes];
 }
 
-/* With another first letter, two mistakes are a different word: 'help' is not 'del'. */
+/* Keeps `name` as the suggestion if it is the nearest so far. If the first letter differs, only one mistake
+ * is allowed, since two make a different word: 'help' is not 'del'. */
 void hive_nearest_consider(struct hive_nearest *nearest, const char *name)
 {
     size_t distance = edit_distance(nearest->typed, name);

@@ -4,13 +4,15 @@
 
 #include <stddef.h>
 
-/* The known name that is nearest to the mistyped one, or NULL if none is near. Starts with {.typed = …}. */
+/* The search for the known name that is nearest to a mistyped one. Initialize it with {.typed = …}. `name` is
+ * the best match so far, or NULL if none is near. */
 struct hive_nearest {
     const char *typed, *name;
     size_t distance;
 };
 
-/* Call it for each known name. `name` is not copied. */
+/* Makes `name` the suggestion if it is near the mistyped name, and nearer than the names before. Call it for
+ * each known name. `name` is not copied. */
 void hive_nearest_consider(struct hive_nearest *nearest, const char *name);
 
 #endif

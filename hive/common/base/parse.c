@@ -17,7 +17,7 @@
 #define NUMBER_BYTES    40
 #define LARGEST         9.2e18 /* fits into an int64_t */
 
-/* A table of them ends with a zeroed row. */
+/* A unit of measurement. A table of units ends with a zeroed row. */
 struct unit {
     const char *names; /* separated by blanks */
     double size;
@@ -44,7 +44,8 @@ static const struct unit size_units[] = {
 };
 /* clang-format on */
 
-/* 0 if there is no such unit. */
+/* Returns the size of the unit that the first `bytes` bytes of `name` spell, or 0 if `units` has no such
+ * unit. */
 static double size_of_unit(const struct unit *units, const char *name, size_t bytes)
 {
     for (; units->names; units++) {
@@ -58,7 +59,7 @@ static double size_of_unit(const struct unit *units, const char *name, size_t by
     return 0;
 }
 
-/* strtod, whatever the locale. */
+/* Reads a number as strtod does in the C locale. */
 static double read_number(const char *text, char **end)
 {
     locale_t plain = newlocale(LC_ALL_MASK, "C", NULL);
@@ -67,8 +68,9 @@ static double read_number(const char *text, char **end)
     return number;
 }
 
-/* Returns the length of the number, or 0. Before a final "s" or "ms", it can have any form of C, as in the
- * lessons of 1.0.0. Otherwise only a copy goes to strtod, which would take "0x1d" and "inf". */
+/* Reads the number at the start of `text` into `*number`, and returns its length, or 0 if there is none.
+ * Before a final "s" or "ms", the number can have any form of C, as in the lessons of 1.0.0. Otherwise only a
+ * copy of its decimal part goes to strtod, which would accept "0x1d" and "inf". */
 static size_t scan_number(const char *text, double *number)
 {
     char copy[NUMBER_BYTES + 1] = "", *end;
@@ -86,8 +88,8 @@ static size_t scan_number(const char *text, double *number)
     return (size_t)(end - copy);
 }
 
-/* Reads a number and its unit, and returns the rest; or NULL. If the text ends without a unit, `*unit`
- * applies. */
+/* Reads a number and its unit, and sets `*amount` to their product. Returns the rest of the text, or NULL if
+ * they are invalid. If the text ends without a unit, `*unit` applies; otherwise `*unit` is set. */
 static const char *scan_amount(const char *text, const struct unit *units, double *unit, double *amount)
 {
     double number = 0;
@@ -103,7 +105,8 @@ static const char *scan_amount(const char *text, const struct unit *units, doubl
     return *unit > 0 && *amount <= LARGEST ? text + bytes + hive_text_blanks(text + bytes) : NULL;
 }
 
-/* `unit` is that of a bare number; 0 if there must be one in the text. */
+/* Parses a text that is one number with a unit, up to `max`. `unit` is the unit of a bare number, or 0 if the
+ * text must have one. Returns 0 or -EINVAL. */
 static int parse_amount(const char *text, const struct unit *units, double unit, double max, double *value)
 {
     double amount = 0;
@@ -114,7 +117,8 @@ static int parse_amount(const char *text, const struct unit *units, double unit,
     return 0;
 }
 
-/* If no unit is a hexadecimal digit, a bare number can have any form of C, as in 1.0.0. */
+/* Parses a number with an optional unit. Returns 0 or -EINVAL. A bare number can have any form of C, as in
+ * 1.0.0, so no unit may be a hexadecimal digit. */
 static int parse_real(const char *text, const struct unit *units, double *value)
 {
     char *end;

@@ -16,8 +16,8 @@ static void set_option(int descriptor, int option, int value)
         setsockopt(descriptor, SOL_SOCKET, option, &value, sizeof value);
 }
 
-/* A socket that is bound to the port: a descriptor, or a negative errno. It has SO_REUSEADDR because
- * connections of the previous process may still be in TIME_WAIT. */
+/* Returns a new TCP socket that is bound to the port, or a negative errno. The socket has SO_REUSEADDR
+ * because connections of the previous process may still be in TIME_WAIT. */
 static int bind_port(in_addr_t host, uint16_t number, bool is_shared)
 {
     int descriptor = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -44,8 +44,9 @@ static int open_listener(uint16_t number, bool is_shared)
     return result;
 }
 
-/* Otherwise other programs of this user could share the port from now on. Linux remembers for each port that
- * it was shared, until a socket without that option binds it at any address. */
+/* Turns off SO_REUSEPORT for the listener's port, so that other programs of this user cannot share the port.
+ * Linux remembers for each port that it was shared, until a socket without that option binds it at any
+ * address. */
 static void end_sharing(int listener, uint16_t number)
 {
     set_option(listener, SO_REUSEPORT, false);

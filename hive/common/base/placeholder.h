@@ -6,14 +6,15 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-/* 0 or a negative errno: -EADDRINUSE if another process has the port. `*placeholder` is a descriptor to
- * close, or -1 if the port is free but this kernel cannot reserve it. The other functions accept both. */
+/* Reserves the port. Returns 0 or a negative errno, which is -EADDRINUSE if another process has the port.
+ * Sets `*placeholder` to a descriptor that the caller closes, or to -1 if the port is free but this kernel
+ * cannot reserve it. The other functions accept both values. */
 int placeholder_open(uint16_t port, int *placeholder);
 
-/* A socket that listens on the port, or a negative errno. */
+/* Opens a socket that listens on the reserved port. Returns its descriptor, or a negative errno. */
 int placeholder_listen(int placeholder, uint16_t port);
 
-/* Allows every process to bind the port; or reserves it again. */
+/* Allows every process to bind the reserved port if `is_lent`, and otherwise reserves the port again. */
 void placeholder_lend(int placeholder, bool is_lent);
 
 #endif

@@ -1,4 +1,4 @@
-/* /proc/PID/stat, for the files of this folder. */
+/* Reads /proc/PID/stat, for the files of this folder. */
 #ifndef BASE_PROCESS_H
 #define BASE_PROCESS_H
 
@@ -13,10 +13,11 @@ struct process_row {
     bool is_ours; /* a descendant of this process */
 };
 
-/* 0; -ESRCH if there is no such process; or the errno of a shortage. */
+/* Reads /proc/PID/stat into `row`, also for a zombie. Returns 0, -ESRCH if there is no such process, or
+ * another negative errno if descriptors or memory ran out. */
 int process_read_stat_of_any(pid_t pid, struct process_row *row);
 
-/* The same, but -ESRCH for a zombie, too. */
+/* Reads /proc/PID/stat into `row`, as process_read_stat_of_any does, but also returns -ESRCH for a zombie. */
 int process_read_stat(pid_t pid, struct process_row *row);
 
 #endif

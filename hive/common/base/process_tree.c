@@ -28,7 +28,7 @@ static bool has_parent(const struct process_row *rows, size_t count, pid_t paren
     return parent == getpid();
 }
 
-/* All processes that /proc shows, also zombies. The caller frees them. */
+/* Returns an array of all processes that /proc shows, including zombies. The caller frees it. */
 static struct process_row *read_all(size_t *row_count)
 {
     struct process_row *rows = NULL, row;
@@ -46,7 +46,8 @@ static struct process_row *read_all(size_t *row_count)
     return rows;
 }
 
-/* For kernels without /proc/PID/task/PID/children. */
+/* Appends the pids of the children of `parent` to `list`, by a search of all processes. This is for kernels
+ * without /proc/PID/task/PID/children. */
 static void search_children(pid_t parent, struct hive_buffer *list)
 {
     size_t count;
@@ -76,8 +77,9 @@ static size_t each_child(pid_t parent, bool (*visit)(pid_t child, int64_t argume
     return count;
 }
 
-/* If /proc is mounted with hidepid, it lacks even this user's own programs if they have setuid or
- * capabilities. But their parent lists them. Their own children are found once they have a visible parent. */
+/* Sends the signal to `child` if /proc hides that process, and then returns true. If /proc is mounted with
+ * hidepid, it lacks even this user's own programs if they have setuid or capabilities. But their parent lists
+ * them. Their own children are found once they have a visible parent. */
 static bool signal_if_hidden(pid_t child, int64_t number)
 {
     char path[32];
@@ -85,7 +87,8 @@ static bool signal_if_hidden(pid_t child, int64_t number)
     return access(path, R_OK) < 0 && (kill(child, (int)number) == 0 || errno == EPERM);
 }
 
-/* It was not reaped, so this is its pid. */
+/* Returns true if `child` runs and was started at or after the time `since`. The child has not been reaped,
+ * so its pid cannot have been reused. */
 static bool was_started_since(pid_t child, int64_t since)
 {
     struct process_row row;
@@ -102,7 +105,8 @@ static bool stop_if_started_since(pid_t child, int64_t since)
     return was_started_since(child, since) && kill(child, SIGSTOP) == 0;
 }
 
-/* All processes, with `is_ours` set. The caller frees them. */
+/* Returns an array of all processes, in which `is_ours` marks the descendants of this process that were
+ * started at or after `since`. The caller frees the array. */
 static struct process_row *find_descendants(uint64_t since, size_t *count)
 {
     struct process_row *rows = read_all(count);
@@ -116,7 +120,8 @@ static struct process_row *find_descendants(uint64_t since, size_t *count)
     return rows;
 }
 
-/* `was_running`: one that has received the signal was neither stopped nor blocked, as a parent is during
+/* Sends the signal to the descendants that were started at or after `since`, and returns how many there are.
+ * Sets `*was_running` if one that has received it was neither stopped nor blocked, as a parent is during
  * vfork. */
 static size_t signal_descendants(uint64_t since, int number, bool *was_running)
 {
@@ -153,7 +158,8 @@ void hive_process_continue_descendants(uint64_t since)
     free(rows);
 }
 
-/* A process that has received SIGSTOP may still complete a fork. */
+/* Stops the descendants that were started at or after `since`. The search is repeated until nothing changes,
+ * since a process that has received SIGSTOP may still complete a fork. */
 void hive_process_stop_descendants(uint64_t since)
 {
     int64_t end_ms = hive_clock_monotonic_ms() + STOP_MS;
@@ -168,7 +174,7 @@ void hive_process_stop_descendants(uint64_t since)
 
 static bool kill_if_in_session(pid_t child, int64_t session)
 {
-    pid_t group = getpgid(child); /* it was not reaped, so this is its pid */
+    pid_t group = getpgid(child); /* the child is not reaped, so its pid was not reused */
     return getsid(child) == session && group > 1 && kill(-group, SIGKILL) == 0;
 }
 
@@ -205,8 +211,10 @@ size_t hive_process_signal_marked(const char *variable, int number)
 
 /* ---- sessions ---- */
 
-/* The id of a session is a pid, and is reused. But setsid() also creates an autogroup (see sched(7)), even if
- * the scheduler does not use them, and their numbers only rise until the machine is restarted. */
+/* Returns a unique name for the session of the process, which the caller frees, or NULL. The id of a session
+ * is a pid, and is reused, so the name also has the session's autogroup and the id of this boot. setsid()
+ * creates an autogroup (see sched(7)) even if the scheduler does not use them, and their numbers only rise
+ * until the machine is restarted. */
 char *hive_process_session_name(pid_t pid)
 {
     struct hive_buffer group = {0}, boot = {0};

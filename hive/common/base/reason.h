@@ -6,7 +6,7 @@
 #include <stdbool.h>
 
 enum hive_reason {
-    HIVE_REASON_NONE, /* or one that this version does not know */
+    HIVE_REASON_NONE, /* no reason, or one that this version does not know */
 
     /* The normal steps of an election. */
     HIVE_REASON_STARTED,
@@ -22,21 +22,22 @@ enum hive_reason {
     HIVE_REASON_LEADER_FOUND,
     HIVE_REASON_HIGHER_TERM,
     HIVE_REASON_MUCH_HIGHER_TERM,
-    HIVE_REASON_TRANSFER,    /* of the next leader */
-    HIVE_REASON_TRANSFERRED, /* of the last one */
+    HIVE_REASON_TRANSFER,    /* given by the next leader */
+    HIVE_REASON_TRANSFERRED, /* given by the previous leader */
     HIVE_REASON_NO_VOTE,
     HIVE_REASON_NO_LEADER_YET,
 
-    /* All others. */
+    /* The reasons that are no normal steps of an election. */
     HIVE_REASON_REMOVED,
     HIVE_REASON_DISK_STALLED,
-    HIVE_REASON_NO_QUORUM, /* its elections have failed for a while */
+    HIVE_REASON_NO_QUORUM, /* the queen's elections have failed for a while */
     HIVE_REASON_NOT_A_MEMBER,
-    HIVE_REASON_ENTRIES_LOST,    /* its log lacks entries that it has acknowledged */
-    HIVE_REASON_ENTRIES_REFUSED, /* it cannot read them, or its state machine program is behind */
-    HIVE_REASON_HALTED,          /* at a committed entry that it cannot read */
+    HIVE_REASON_ENTRIES_LOST, /* the queen's log lacks entries that it has acknowledged */
+    /* The queen cannot read the entries, or its state machine program is behind. */
+    HIVE_REASON_ENTRIES_REFUSED,
+    HIVE_REASON_HALTED, /* the queen has stopped at a committed entry that it cannot read */
     HIVE_REASON_SNAPSHOT_FAILED,
-    HIVE_REASON_ELECTED_EARLIER, /* only in a story: nobody remembers the election */
+    HIVE_REASON_ELECTED_EARLIER, /* only in a story: no node has a record of the election */
 
     /* Why a vote was refused. */
     HIVE_REASON_HAS_LEADER,
@@ -46,13 +47,14 @@ enum hive_reason {
     HIVE_REASONS
 };
 
-/* In the order of the enum; the first is empty. Ends with NULL. */
+/* The names of the reasons, in the order of the enum. The first is empty, and the array ends with NULL. */
 extern const char *const hive_reason_names[];
 
-/* The code; if there is none, the one that stands for this text of an older node or recording. */
+/* Returns `code` if it is a known reason. Otherwise returns the reason for which `text` stands in an older
+ * node or recording, or HIVE_REASON_NONE. */
 enum hive_reason hive_reason_find(int code, const char *text);
 
-/* Of a struct hive_health, hive_transition or hive_event. */
+/* Returns the reason of a struct hive_health, hive_transition or hive_event. */
 #define hive_reason_of(owner) hive_reason_find((owner)->reason_code, (owner)->reason)
 
 bool hive_reason_is_election_step(enum hive_reason reason);

@@ -7,13 +7,13 @@
 
 #include "base/reason.h"
 
-/* The "detail" of a task says that its drone could not store all output. */
+/* Returns true if the "detail" of a task says that its drone could not store all output. */
 bool hive_released_detail_has_lost_output(const char *detail);
 
-/* An attempt that has succeeded can have this "detail". */
+/* Returns true if an attempt that has succeeded can have this "detail". */
 bool hive_released_detail_fits_success(const char *detail);
 
-/* The code for a "reason" of a queen, or NONE. */
+/* Returns the code for the "reason" text of a queen, or HIVE_REASON_NONE if the text is unknown. */
 enum hive_reason hive_released_reason(const char *text);
 
 #endif

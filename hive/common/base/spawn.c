@@ -1,6 +1,6 @@
-/* fork and exec, because posix_spawn cannot set a parent-death signal. Callers have threads, so between
- * fork and exec the child only calls functions that are safe in a signal handler. What it needs is opened
- * and allocated before. */
+/* This file uses fork and exec, because posix_spawn cannot set a parent-death signal. Callers have threads,
+ * so between fork and exec the child only calls functions that are safe in a signal handler. What the child
+ * needs is opened and allocated before. */
 #include "base/spawn.h"
 
 #include <errno.h>
@@ -20,17 +20,17 @@
 #include "hive/memory.h"
 #include "hive/terminal.h"
 
-/* For the child; descriptors are close-on-exec. */
+/* What the parent prepares for the child. The descriptors are close-on-exec. */
 struct child {
     pid_t parent;
-    /* /dev/null and the log; -1: not needed. */
+    /* /dev/null and the log file. Each is -1 if it is not needed. */
     int null, log;
     /* A struct failure is written here if exec fails. */
     int failure;
-    /* For a user's command: the start of the message that it prints instead. */
+    /* For a user's command, the start of the message that the child prints if exec fails. */
     const char *complaint;
     char **environment;
-    /* Room for the digits after "LISTEN_PID=" in its environment; NULL: it gets no socket. */
+    /* Room for the digits after "LISTEN_PID=" in the child's environment, or NULL if it gets no socket. */
     char *own_pid;
 };
 
@@ -46,8 +46,8 @@ struct failure {
 #define POLL_MS       5
 #define EXIT_SIGNAL   128
 
-/* Sets the variables that announce the socket. Only the child knows its pid, and it must not allocate
- * memory. */
+/* Builds the child's environment with LISTEN_FDS and LISTEN_PID, which announce the socket. It leaves room
+ * for the pid, since only the child knows that, and the child must not allocate memory. */
 static void announce_socket(const struct spawn *spawn, struct child *child)
 {
     char *const *inherited = spawn->environment ? spawn->environment : environ;
@@ -63,7 +63,7 @@ static void announce_socket(const struct spawn *spawn, struct child *child)
     child->own_pid = stpcpy(child->environment[kept], "LISTEN_PID=");
 }
 
-/* snprintf is not safe in a signal handler. */
+/* Writes the decimal digits of `pid` to `text`, without a NUL. snprintf is not safe in a signal handler. */
 static void write_pid(char *text, pid_t pid)
 {
     char digits[PID_BYTES];
@@ -103,18 +103,19 @@ static void reset_signals(const struct child *child)
             signal(number, SIG_DFL); /* exec keeps ignored signals ignored */
     sigset_t blocked;
     sigemptyset(&blocked);
-    /* It is a request to reopen the log, and must wait until the node handles it. */
+    /* SIGHUP is a request to reopen the log, and must wait until the node handles it. */
     if (child->log >= 0)
         sigaddset(&blocked, SIGHUP);
     sigprocmask(SIG_SETMASK, &blocked, NULL);
 }
 
-/* Returns an errno, and only if something failed. */
+/* Sets up the child's process group, descriptors, directory, signals and environment, and executes the
+ * program. Returns only after a failure, with a positive errno. */
 static int prepare_and_exec(const struct spawn *spawn, const struct child *child, bool *lacks_interpreter)
 {
     if (prctl(PR_SET_PDEATHSIG, spawn->death_signal) < 0)
         return errno;
-    if (getppid() != child->parent) /* it died before prctl, so there will be no signal */
+    if (getppid() != child->parent) /* the parent died before prctl, so there will be no signal */
         return ESRCH;
     if ((spawn->log_path || spawn->has_own_group) && setpgid(0, 0) < 0)
         return errno;
@@ -180,7 +181,8 @@ static void close_for_child(struct child *child)
     free(child->environment);
 }
 
-/* Closes `failure`. Returns the pid, or a negative errno and a message. */
+/* Forks a child that executes the program, and closes the descriptor `failure` in this process. Returns the
+ * pid, or a negative errno and a message. */
 static pid_t fork_child(const struct spawn *spawn, int failure, const char *complaint,
                         struct hive_error *error)
 {
@@ -198,7 +200,8 @@ static pid_t fork_child(const struct spawn *spawn, int failure, const char *comp
     return result;
 }
 
-/* Unlike hive_process_of, it also finds the start time of a child that has already ended. */
+/* Returns the pid and the start time of a child. Unlike hive_process_of, it also finds the start time of a
+ * child that has already ended. */
 static struct hive_process identify(pid_t pid)
 {
     struct process_row row;

@@ -16,7 +16,8 @@ const char *hive_task_file_path(const cJSON *file)
     return json_text(file, "path");
 }
 
-/* A colon separates the parts of a container's mount. */
+/* Returns true if `path` is a short relative path in UTF-8, without empty parts, ".", "..", control
+ * characters or colons. A colon separates the parts of a container's mount. */
 static bool is_safe(const char *path)
 {
     if (strlen(path) > NAME_MAX || !hive_is_utf8(path, strlen(path)))

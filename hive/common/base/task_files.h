@@ -8,18 +8,19 @@
 
 #include "hive/json.h"
 
-#define HIVE_TASK_FILES       64
-#define HIVE_TASK_FILES_BYTES (40 * 1024) /* all contents; in base64, they still fit into a description */
+#define HIVE_TASK_FILES 64
+/* The limit of all contents together; in base64, they still fit into a description. */
+#define HIVE_TASK_FILES_BYTES (40 * 1024)
 
-/* Returns 0, or -EINVAL if the array is malformed, exceeds a limit, or has a path that could leave the
- * directory. `files` may be NULL. */
+/* Checks the array `files`, which may be NULL. Returns 0, or -EINVAL if the array is malformed, exceeds a
+ * limit, or has a path that could leave the directory. */
 int hive_task_files_check(const cJSON *files, struct hive_error *error);
 
-/* Of an element of a checked array. */
+/* Returns the "path" of an element of an array that hive_task_files_check has accepted. */
 const char *hive_task_file_path(const cJSON *file);
 
-/* Creates checked files in the current directory, readable by all who can enter it. Their folders get this
- * mode. 0 or a negative errno. */
+/* Creates the files of a checked array in the current directory, readable by all who can enter it. Their
+ * folders get `folder_mode`. Returns 0 or a negative errno. */
 int hive_task_files_write(const cJSON *files, unsigned folder_mode);
 
 #endif

@@ -7,10 +7,11 @@
 
 #include "hive/json.h"
 
-/* Owned by the caller. */
+/* Returns a JSON object with the shared flags and special keys of `modes`. The caller deletes it. */
 cJSON *terminal_modes_describe(const struct termios *modes);
 
-/* Leaves those as they are that `json`, which may be NULL, does not have. */
+/* Sets the flags and special keys of the terminal from `json`, which may be NULL. Modes that the object lacks
+ * stay as they are. */
 void terminal_modes_apply(int terminal, const cJSON *json);
 
 #endif

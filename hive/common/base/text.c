@@ -23,7 +23,8 @@ static void append_utf8(struct hive_buffer *text, uint32_t character)
     hive_buffer_append(text, bytes, more + 1);
 }
 
-/* Without a byte order mark, the first two characters must be ASCII. */
+/* Returns true if the text begins as UTF-16 in this byte order does: with a byte order mark, or with two
+ * characters of ASCII. */
 static bool is_utf16(const struct hive_buffer *text, bool is_big_endian)
 {
     const uint8_t *low = (const uint8_t *)text->data + is_big_endian;
@@ -32,8 +33,9 @@ static bool is_utf16(const struct hive_buffer *text, bool is_big_endian)
            (text->size >= 4 && low[0] && !high[0] && low[2] && !high[2]);
 }
 
-/* As after "echo >>" on a file of PowerShell. In UTF-16, the byte of LF would be half a letter of Gurmukhi or
- * Gujarati, and follow another one, or a character of ASCII in the same line. */
+/* Returns true if a little-endian UTF-16 text seems to end with a line in UTF-8, as after "echo >>" on a file
+ * of PowerShell. In UTF-16, the byte of LF would be half a letter of Gurmukhi or Gujarati, and follow another
+ * such letter, or a character of ASCII in the same line. */
 static bool ends_with_utf8_line(const struct hive_buffer *text)
 {
     if (text->size < 4)
@@ -43,12 +45,13 @@ static bool ends_with_utf8_line(const struct hive_buffer *text)
     return last[3] == '\n' && last[1] != '\n' && !follows_ascii;
 }
 
-/* False if a character is incomplete. */
+/* Converts `text` from UTF-16 to UTF-8 in place. Returns false if a character is incomplete, or a line in
+ * UTF-8 was appended. */
 static bool convert_utf16(struct hive_buffer *text, bool is_big_endian)
 {
     struct hive_buffer converted = {0};
     const uint8_t *bytes = (const uint8_t *)text->data;
-    uint32_t first = 0; /* of a surrogate pair */
+    uint32_t first = 0; /* the first half of a surrogate pair */
     bool is_valid = text->size % 2 == 0 && (is_big_endian || !ends_with_utf8_line(text));
     hive_buffer_append_text(&converted, "");
     for (size_t at = 0; at < text->size && is_valid; at += 2) {
@@ -59,7 +62,7 @@ static bool convert_utf16(struct hive_buffer *text, bool is_big_endian)
             append_utf8(&converted, is_second ? 0x10000 + ((first & 0x3ff) << 10 | (unit & 0x3ff)) : unit);
         first = is_first ? unit : 0;
     }
-    explicit_bzero(text->data, text->size); /* it may be a key */
+    explicit_bzero(text->data, text->size); /* the text may be a secret key */
     hive_buffer_finish(text);
     *text = converted;
     return is_valid && !first;
@@ -98,7 +101,7 @@ int hive_text_read(const char *path, size_t max_bytes, struct hive_buffer *text,
     return result ? result : hive_text_decode(path, text, error);
 }
 
-/* The length of the blank at the start, or 0. */
+/* Returns the length in bytes of the blank character at the start of `text`, or 0 if there is none. */
 static size_t blank_bytes(const char *text)
 {
     static const char *const wide[] = {"\u00a0", "\u2009", "\u200b", "\u202f", "\u3000", BYTE_ORDER_MARK};

@@ -14,33 +14,35 @@
  * Returns 0, or -EINVAL if it is no text. */
 int hive_text_decode(const char *name, struct hive_buffer *text, struct hive_error *error);
 
-/* hive_file_read, and then hive_text_decode. */
+/* Reads the file with hive_file_read, and converts its content with hive_text_decode. Returns 0 or a negative
+ * errno. */
 int hive_text_read(const char *path, size_t max_bytes, struct hive_buffer *text, struct hive_error *error);
 
-/* The length in bytes of the blanks at the start. These include line ends, and the no-break and zero-width
- * spaces of text that was copied from a web page. */
+/* Returns the length in bytes of the blanks at the start of `text`. These include line ends, and the no-break
+ * and zero-width spaces of text that was copied from a web page. */
 size_t hive_text_blanks(const char *text);
 
-/* The length in bytes up to the first blank, or the first of the characters in `ends`. */
+/* Returns the length in bytes of `text` up to its first blank, or the first of the characters in `ends`. */
 size_t hive_text_word(const char *text, const char *ends);
 
-/* Cuts off the blanks at the end, and returns what follows those at the start. */
+/* Cuts off the blanks at the end of `text`, and returns a pointer to what follows the blanks at its start. */
 char *hive_text_trim(char *text);
 
-/* True if this is a file's name rather than a host's, even if no such file exists. */
+/* Returns true if `text` looks like the name of a file rather than of a host, even if no such file exists. */
 bool hive_text_is_path(const char *text);
 
-/* The lines of a decoded text. Starts with {.name = …, .rest = …}, which it does not own. */
+/* A reader of the lines of a decoded text. Initialize it with {.name = …, .rest = …}; it owns neither
+ * text. */
 struct hive_lines {
-    const char *name;  /* of the file, for messages */
-    const char *start; /* of the present line in the text, after its indentation */
-    const char *rest;  /* the text after the present line */
-    int number;        /* of the present line, from 1 */
+    const char *name;  /* the name of the file, for messages */
+    const char *start; /* the start of the current line in the text, after its indentation */
+    const char *rest;  /* the text after the current line */
+    int number;        /* the number of the current line, from 1 */
     struct hive_buffer line;
 };
 
-/* The next line that is neither empty nor begins with '#', trimmed; or NULL at the end. The caller may change
- * it. It is valid until the next call. */
+/* Returns the next line that is not empty and does not begin with '#', trimmed, or NULL at the end. The
+ * caller may change the line, which is valid until the next call. */
 char *hive_lines_next(struct hive_lines *lines);
 
 /* Puts "FILE:LINE: " before the message, and returns `code`. */

@@ -13,7 +13,7 @@
 
 enum { HOUR_S = 3600, DAY_S = 86400, HEAD_BYTES = 44, TYPE_BYTES = 6, FILE_BYTES = 65536 };
 
-/* On the `week`th such weekday of the month; 5: the last. */
+/* A change of the clocks on the `week`th such weekday of the month. A `week` of 5 means the last one. */
 struct yearly_change {
     int month, week, weekday, time_s;
 };
@@ -72,7 +72,8 @@ static bool read_change(const char **at, struct yearly_change *change)
            (!skip(at, '/') || read_time(at, 1, &change->time_s));
 }
 
-/* It stands between two newlines, and its offsets count westwards. */
+/* Parses the rule at the end of a TZif file into `zone`, and returns false if it is invalid. The rule stands
+ * between two newlines, and its offsets count westwards. */
 static bool read_rule(const char *at, struct hive_timezone *zone)
 {
     if (!skip(&at, '\n'))
@@ -139,7 +140,7 @@ static uint64_t count_of(const unsigned char *head, enum count count)
     return big_endian(head + 20 + sizeof(uint32_t) * count, sizeof(uint32_t));
 }
 
-/* The size of a head with its data; 0: it is invalid or cut short. */
+/* Returns the size of a TZif header together with its data, or 0 if it is invalid or longer than `left`. */
 static size_t measure_block(const unsigned char *head, size_t left, size_t time_bytes)
 {
     if (left < HEAD_BYTES || memcmp(head, "TZif", 4) != 0 || count_of(head, LEAP_SECONDS))
@@ -160,7 +161,7 @@ static bool read_offset(const unsigned char *head, const unsigned char *types, s
 
 struct hive_timezone *hive_timezone_parse(const void *data, size_t bytes)
 {
-    size_t old_bytes = measure_block(data, bytes, 4); /* for readers of version 1 */
+    size_t old_bytes = measure_block(data, bytes, 4); /* the block for readers of version 1 */
     if (!old_bytes)
         return NULL;
     const unsigned char *head = (const unsigned char *)data + old_bytes;

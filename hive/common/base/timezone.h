@@ -10,14 +10,16 @@
 
 struct hive_timezone;
 
-/* Reads a zone such as "Europe/Berlin", for the caller to free(). NULL, "" and "UTC" need no database.
- * Returns NULL and an error if it is unknown. */
+/* Loads a time zone such as "Europe/Berlin", which the caller releases with free(). NULL, "" and "UTC" need
+ * no database. Returns NULL and a message if the zone is unknown. */
 struct hive_timezone *hive_timezone_load(const char *name, struct hive_error *error);
 
-/* The same from the bytes of a TZif file. */
+/* Parses the bytes of a TZif file into a time zone, which the caller releases with free(). Returns NULL if
+ * they are invalid. */
 struct hive_timezone *hive_timezone_parse(const void *data, size_t bytes);
 
-/* How far local time is ahead of UTC; less than a day in either direction. */
+/* Returns how many seconds the zone's local time is ahead of UTC at `unix_s`. That is less than a day in
+ * either direction. */
 int hive_timezone_offset_s(const struct hive_timezone *zone, int64_t unix_s);
 
 #endif

@@ -110,7 +110,8 @@ void hive_usage_add(struct hive_usage *sum, const struct hive_program_usage *pro
     sum->has_cpu = sum->has_memory = true;
 }
 
-/* With a point in every locale. */
+/* Writes a rounded number and its unit. With `has_tenths`, a number below 10 has one decimal, after a point
+ * in every locale. */
 static void format_short(double number, bool has_tenths, char unit, char text[HIVE_USAGE_TEXT_BYTES])
 {
     int64_t tenths = (int64_t)(number * 10 + 0.5);

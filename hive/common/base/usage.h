@@ -5,10 +5,10 @@
 #include "hive/json.h"
 #include "hive/limits.h"
 
-#define HIVE_USAGE_MS         2000 /* between two measurements */
+#define HIVE_USAGE_MS         2000 /* the time between two measurements */
 #define HIVE_USAGE_TEXT_BYTES 32
 
-/* A program with all its processes. */
+/* The usage of one program with all its processes. */
 struct hive_program_usage {
     char id[HIVE_ID_BYTES];
     double cpu_percent;
@@ -16,11 +16,11 @@ struct hive_program_usage {
 };
 
 struct hive_usage {
-    /* 100 is one core. */
+    /* The processor use, where 100 is one core. */
     double cpu_percent;
     int64_t memory_bytes, data_bytes, sync_us;
     bool has_cpu, has_memory, has_data, has_sync;
-    /* Of a drone, whose own figures do not include them. Owned. */
+    /* The programs of a drone, whose own figures do not include them. The struct owns the array. */
     struct hive_program_usage *programs;
     size_t program_count;
 };
@@ -29,25 +29,28 @@ extern const struct hive_json_field hive_usage_fields[];
 
 void hive_usage_finish(struct hive_usage *usage);
 
-/* Appends `,"usage":{…}`. */
+/* Appends a comma and the field "usage" with the figures of `usage`. */
 void hive_usage_append(struct hive_buffer *json, const struct hive_usage *usage);
 
-/* The object; the caller deletes it. */
+/* Returns `usage` as a JSON object, which the caller deletes. */
 cJSON *hive_usage_json(const struct hive_usage *usage);
 
-/* Reads the object. If it is NULL or wrong, returns false and zeroes `usage`. */
+/* Reads the JSON object into `usage`. If the object is NULL or invalid, returns false and zeroes `usage`. */
 bool hive_usage_read(const cJSON *object, struct hive_usage *usage);
 
-/* The same from a valid answer to /healthz, without parsing the rest of it again. */
+/* Reads the field "usage" of a valid answer to /healthz, without parsing the rest of the answer again. If the
+ * field is missing or invalid, returns false and zeroes `usage`. */
 bool hive_usage_of_health(const struct hive_buffer *health, struct hive_usage *usage);
 
-/* In a `usage` that was read; or NULL. */
+/* Returns the figures of the program `id`, or NULL. `usage` must come from hive_usage_read, which sorts the
+ * programs. */
 const struct hive_program_usage *hive_usage_find(const struct hive_usage *usage, const char *id);
 
 void hive_usage_add(struct hive_usage *sum, const struct hive_program_usage *program);
 
-/* "0.4%", "12%"; "512B", "3.1M", "120M". */
+/* Formats a processor use for people, such as "0.4%" or "12%". */
 void hive_usage_format_cpu(double percent, char text[HIVE_USAGE_TEXT_BYTES]);
+/* Formats a size for people, such as "512B", "3.1M" or "120M". */
 void hive_usage_format_bytes(int64_t bytes, char text[HIVE_USAGE_TEXT_BYTES]);
 
 /* How much one counter grows for each unit of another, such as processor time for each second. */
@@ -56,7 +59,8 @@ struct hive_meter {
     bool has_reading, has_rate;
 };
 
-/* The rate is rounded to tenths. It stays as it is if there are no new units, or if a counter has fallen. */
+/* Records a new reading of both counters, and sets the rate from their growth since the last reading, rounded
+ * to tenths. The rate stays as it is if there are no new units, or if a counter has fallen. */
 void hive_meter_take(struct hive_meter *meter, double amount, double units);
 
 #endif

@@ -19,7 +19,8 @@ static const char *find_name(void)
     return "";
 }
 
-/* "de_DE.UTF-8", "sr_RS.utf8@latin", or just "UTF-8", as macOS sends it. */
+/* Returns true if the name of a locale has the encoding UTF-8: "de_DE.UTF-8", "sr_RS.utf8@latin", or just
+ * "UTF-8", as macOS sends it. */
 static bool names_utf8(const char *name)
 {
     const char *dot = strchr(name, '.'), *encoding = dot ? dot + 1 : name;
