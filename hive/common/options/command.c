@@ -95,10 +95,11 @@ bool options_has_word(const char *words, const char *word)
     return true;
 }
 
-/* A similar word, such as 'step' or 'pipe', must not lead to one of these. */
+/* The verbs that are not suggested for a word that is merely similar, such as 'step' or 'pipe'. */
 #define DESTRUCTIVE_VERBS "del down drain kill prune remove stop wipe"
 
-/* Two neighbouring letters are swapped, or a double letter is single. */
+/* Returns true if `typed` differs from `name` only in that two neighbouring letters are swapped, or a double
+ * letter is single. */
 static bool is_slip(const char *typed, const char *name)
 {
     size_t at = 0;
@@ -112,7 +113,8 @@ static bool is_slip(const char *typed, const char *name)
            strcmp(typed + at + 2, name + at + 2) == 0;
 }
 
-/* A verb of the other program is more likely meant than a similar one of this program. */
+/* Sets the message for an unknown verb, with a suggestion if there is one. The same verb of the other program
+ * (hive or launcher) is more likely meant than a similar verb of this program. */
 static void explain_unknown_verb(const struct hive_command *command, const struct hive_nearest *nearest,
                                  struct hive_error *error)
 {

@@ -6,14 +6,15 @@
 
 struct options_common {
     bool help, help_all, version, generate_man;
-    int generate_completion; /* index into shells, or -1 */
+    int generate_completion; /* the index of the shell, or -1 */
 };
 
 /* Options of every command. Those without a help text are for the Makefile: help and completion leave them
  * out, and their names cannot be abbreviated. */
 extern const struct hive_option options_common[];
 
-/* For messages: the program whose verb was looked up last, as in "hive put"; or the one without a verb. */
+/* The program that messages name: the one whose verb was looked up last, as in "hive put", or the one without
+ * a verb. */
 extern const struct hive_command *options_program;
 
 /* The verb that was looked up last, or NULL. */
@@ -22,32 +23,36 @@ extern const struct hive_command *options_verb;
 /* See hive_options_want_json. */
 extern bool options_wants_json;
 
-/* "hive put". Valid until the next call. */
+/* Returns the command's name, with the program's name before a verb: "hive put". The text is valid until the
+ * next call. */
 const char *options_full_name(const struct hive_command *command);
 
-/* The number of the command's own options. */
+/* Returns the number of the command's own options, without the common ones. */
 size_t options_count(const struct hive_command *command);
 
-/* The command's own options, followed by the common ones. The last has no name. */
+/* Returns the option at `index` in the list of the command's own options followed by the common ones. The
+ * list ends with an option without a name. */
 const struct hive_option *options_at(const struct hive_command *command, size_t index);
 
-/* The option with exactly this long name, or NULL. */
+/* Returns the command's option with exactly this long name, or NULL. */
 const struct hive_option *options_named(const struct hive_command *command, const char *name);
 
-/* The option that an abbreviation meant in a release, if later options also begin with it; or NULL. */
+/* Returns the option that `abbreviation` meant in an earlier release, if later options have made it
+ * ambiguous. Otherwise returns NULL. */
 const struct hive_option *options_released_as(const struct hive_command *command, const char *abbreviation);
 
-/* Whether `word` is one of `words`, which are separated by spaces. */
+/* Returns true if `word` is one of `words`, which are separated by spaces. */
 bool options_has_word(const char *words, const char *word);
 
-/* The choices of an option, joined. Valid until the next call. */
+/* Returns the choices of an option, joined by `separator`. The text is valid until the next call. */
 const char *options_join_choices(const struct hive_option *option, const char *separator);
 
-/* How the value is written: "PORT", "HOST:PORT..." or "text|json"; "" for a flag. The dots mean that several
- * words may follow. Valid until the next call. */
+/* Returns the placeholder for the option's value in the help: "PORT", "HOST:PORT..." or "text|json", or ""
+ * for a flag. The dots mean that several words may follow. The text is valid until the next call. */
 const char *options_value_form(const struct hive_option *option);
 
-/* Sets the option's field from the text; a list grows by it. */
+/* Converts `text` to the option's type and stores it in `field`, or appends it if the option is a list.
+ * Returns 0, or -EINVAL with a message. */
 int options_set_value(const struct hive_option *option, const char *text, void *field,
                       struct hive_error *error);
 
@@ -60,7 +65,8 @@ void options_print_page(const struct hive_command *command, bool is_man);
 /* Prints the completion script for one of the choices of --generate-completion. */
 void options_print_script(const struct hive_command *command, int shell);
 
-/* Answers a completion script. The shell picks the candidates that match the word at the cursor. */
+/* Prints the candidates for completing the last of `words`, for a completion script. The shell picks those
+ * that match the word at the cursor. */
 void options_print_candidates(const struct hive_command *command, char **words, int count);
 
 #endif

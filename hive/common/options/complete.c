@@ -77,8 +77,8 @@ static void offer_kind(const struct hive_command *top, const char *kind, const c
         printf("%s%s\t\n", prefix, kind);
 }
 
-/* Prints what the first `bytes` bytes of a table's `completion` name, each with `prefix` before it. `before`
- * is the word before the cursor. */
+/* Prints the candidates of the kinds that the first `bytes` bytes of `completion` list, each with `prefix`
+ * before it. `before` is the word before the cursor. */
 static void offer(const struct hive_command *top, const char *completion, size_t bytes, const char *prefix,
                   const char *before)
 {
@@ -96,7 +96,7 @@ static void offer(const struct hive_command *top, const char *completion, size_t
     free(kinds);
 }
 
-/* The option that the first `bytes` bytes of `word` name in full, or NULL. */
+/* Returns the option that the first `bytes` bytes of `word` name, as "-x" or as "--name" in full, or NULL. */
 static const struct hive_option *option_named(const struct hive_command *command, const char *word,
                                               size_t bytes)
 {
@@ -110,8 +110,9 @@ static const struct hive_option *option_named(const struct hive_command *command
     return NULL;
 }
 
-/* The entry of the command's completion for the word at the cursor, the last of `words`. Sets whether that
- * word cannot be an option, because it comes after "--" or belongs to a program. */
+/* Returns the entry of the command's `completion` that applies to the word at the cursor, the last of
+ * `words`. Sets `*is_literal` if that word cannot be an option, because it comes after "--" or belongs to a
+ * program. */
 static const char *find_entry(const struct hive_command *command, char **words, int count, bool *is_literal)
 {
     const char *entry = command->completion ? command->completion : "";
@@ -121,7 +122,7 @@ static const char *find_entry(const struct hive_command *command, char **words, 
         const struct hive_option *option =
             *is_literal ? NULL : option_named(command, words[i], strlen(words[i]));
         if (option && option->type != HIVE_OPTION_FLAG) {
-            i++; /* its value */
+            i++; /* skip the option's value */
         } else if (!*is_literal && strcmp(words[i], "--") == 0) {
             *is_literal = true;
         } else if (*is_literal || words[i][0] != '-') {
@@ -144,7 +145,7 @@ void options_print_candidates(const struct hive_command *command, char **words, 
     char *prefix = hive_memdup(word, equals ? (size_t)(equals - word) + 1 : 0);
     if (equals)
         before = word;
-    else if (strcmp(before, "=") == 0 && count > 2) /* from bash */
+    else if (strcmp(before, "=") == 0 && count > 2) /* bash makes the '=' a word of its own */
         before = words[count - 3];
     bool is_literal;
     const char *entry = find_entry(command, words, count, &is_literal);

@@ -22,7 +22,8 @@ static const char *const problem_types[] = {
     [HIVE_EXIT_PENDING] = "pending",
 };
 
-/* Verbs that pass on the status of a program have further statuses, such as 125. */
+/* Returns the type of problem document for an exit status. An unlisted status counts as "failed": verbs that
+ * pass on the status of a program have further ones, such as 125. */
 static const char *problem_type(int exit_status)
 {
     bool is_listed = (size_t)exit_status < sizeof problem_types / sizeof *problem_types;

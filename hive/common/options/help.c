@@ -41,7 +41,7 @@ static void print_roff(const char *text, size_t bytes)
     }
 }
 
-/* Terminal columns of UTF-8 text without combining or wide characters. */
+/* Returns how many terminal columns a UTF-8 text takes, if it has no combining or wide characters. */
 static int columns_of(const char *text, size_t bytes)
 {
     int columns = 0;
@@ -50,7 +50,8 @@ static int columns_of(const char *text, size_t bytes)
     return columns;
 }
 
-/* Prints words up to WIDTH. The first line starts in `column`, the others are indented by `indent`. */
+/* Prints the words of `text`, wrapped at WIDTH. The first line starts in `column`, and the others are
+ * indented by `indent`. */
 static void print_wrapped(const char *text, size_t bytes, int indent, int column)
 {
     const char *end = text + bytes, *separator = "";
@@ -99,7 +100,8 @@ static void print_heading(const char *text, bool is_man)
     }
 }
 
-/* A term and its explanation, which starts in `column`, or in the next line if the term is too long. */
+/* Prints a term with its `value`, and its explanation `text`. The explanation starts in `column`, in the next
+ * line if the term is too long. */
 static void print_item(const char *term, const char *value, const char *text, size_t bytes, int column,
                        bool is_man)
 {
@@ -120,7 +122,8 @@ static void print_item(const char *term, const char *value, const char *text, si
     print_wrapped(text, bytes, column, column);
 }
 
-/* Prints the option, or, if `column` is 0, only returns the column that its help text needs. */
+/* Prints the option and its help text, unless `column` is 0. Returns the first column in which the help text
+ * would fit beside the option. */
 static int print_option(const struct hive_option *option, int column, bool is_man)
 {
     char term[80];
@@ -139,7 +142,8 @@ static const char *group_of(const struct hive_option *option)
     return option->group ? option->group : "Options";
 }
 
-/* The first `count` options, group by group, in the order in which the table first mentions the groups. */
+/* Prints the command's first `count` options, group by group, in the order in which the table first mentions
+ * the groups. */
 static void print_options(const struct hive_command *command, size_t count, bool is_man)
 {
     const struct hive_option *option;
@@ -208,7 +212,8 @@ static void print_verb_options(const struct hive_command *command, const struct 
     hive_buffer_finish(&known);
 }
 
-/* The help lists the verbs, whose own help has the details. The man page has everything. */
+/* Prints the command's verbs. The help has only a summary of each, while the man page also has its usage,
+ * description and options. */
 static void print_verbs(const struct hive_command *command, bool is_man)
 {
     int column = 0;
@@ -232,7 +237,8 @@ static void print_verbs(const struct hive_command *command, bool is_man)
     }
 }
 
-/* Each entry is a line, followed by indented lines that explain it. */
+/* Prints a section with a heading, such as the examples. In the text `line`, each entry is one line, followed
+ * by indented lines that explain it. */
 static void print_entries(const char *heading, const char *line, bool is_man)
 {
     print_heading(heading, is_man);
@@ -264,7 +270,7 @@ void options_print_page(const struct hive_command *command, bool is_man)
     else
         printf("\n%s\n", command->summary);
     print_paragraphs(command->description ? command->description : "", is_man);
-    if (command->verbs && !is_man) /* a person looks for these first */
+    if (command->verbs && !is_man) /* a person looks for the verbs first */
         print_verbs(command, is_man);
     print_options(command, SIZE_MAX, is_man);
     if (command->verbs && is_man)
@@ -322,7 +328,7 @@ void options_print_overview(const struct hive_command *command)
         options_print_page(command, false);
         return;
     }
-    const struct overview *overview = options_overviews; /* the last one replaces nothing */
+    const struct overview *overview = options_overviews; /* the zeroed last element replaces nothing */
     while (overview->command && strcmp(overview->command, options_full_name(command)) != 0)
         overview++;
     const char *description = overview->description ? overview->description : command->description;

@@ -3,14 +3,14 @@
 #ifndef OPTIONS_OVERVIEW_H
 #define OPTIONS_OVERVIEW_H
 
-/* Lists of these end with a zeroed element. */
+/* A term and its explanation. A list of rows ends with a zeroed element. */
 struct overview_row {
     const char *term, *text;
 };
 
-/* A part that is NULL is shown as in the whole help. */
+/* The short help of one command. A part that is NULL is shown as in the whole help. */
 struct overview {
-    /* "hive", or "hive run". */
+    /* The command's full name, such as "hive" or "hive run". */
     const char *command;
     const char *description;
     /* Command lines, and what they do. They replace the examples. */
@@ -19,7 +19,8 @@ struct overview {
     const struct overview_row *options;
 };
 
-/* Those of this program, ending with a zeroed element; main() sets them. If NULL, --help shows everything. */
+/* The overviews of this program, ending with a zeroed element. main() sets them. With NULL, --help shows
+ * everything. */
 extern const struct overview *options_overviews;
 
 #endif

@@ -45,7 +45,8 @@ void hive_options_accept_help(int argc, char **argv)
     argv[argc - 1] = help;
 }
 
-/* If arguments are possible, a word such as "-100" may be meant as one, but not as the name of a program. */
+/* Returns the advice to write '--', for the message about an unknown option, or "". If the command takes
+ * arguments, a word such as "-100" may be meant as one, but not as the name of a program. */
 static const char *dashes_hint(const struct parser *parser)
 {
     return parser->command->arguments_max != 0 && !parser->command->program_argument
@@ -53,8 +54,8 @@ static const char *dashes_hint(const struct parser *parser)
                : "";
 }
 
-/* Whether a verb of the program has an option with this name or, if `name` is NULL, with this letter: "hive
- * --json status" is a frequent mistake. */
+/* Returns true if a verb of the program has an option with this name or, if `name` is NULL, with this letter.
+ * "hive --json status" is a frequent mistake. */
 static bool is_of_verbs(const struct hive_command *command, const char *name, char letter)
 {
     for (const struct hive_command *verb = command->verbs; verb && verb->name; verb++) {
@@ -66,14 +67,14 @@ static bool is_of_verbs(const struct hive_command *command, const char *name, ch
     return false;
 }
 
-/* As "env-file" extends "env". */
+/* Returns true if `name` begins with `stem` and a hyphen, as "env-file" extends "env". */
 static bool extends(const char *name, const char *stem)
 {
     return strncmp(name, stem, strlen(stem)) == 0 && name[strlen(stem)] == '-';
 }
 
-/* Finds the only option that begins with `name`. Extensions of that one do not count, so that adding them
- * breaks no abbreviation. Otherwise returns NULL with a message. */
+/* Returns the only option whose long name begins with `name`, or NULL with a message. Options that extend the
+ * name of that option do not count, so that adding them breaks no abbreviation. */
 static const struct hive_option *find_by_start(const struct parser *parser, const char *name)
 {
     const struct hive_option *option, *found = NULL;
@@ -112,9 +113,9 @@ static const struct hive_option *find_by_start(const struct parser *parser, cons
     return NULL;
 }
 
-/* "hive put --connect 127.0.0.1:8080 127.0.0.1:8081 x" would write x under the key "127.0.0.1:8081". So an
- * argument that looks like the next address of a list is refused, unless the value is attached
- * (--connect=A). */
+/* Returns -EINVAL if the word after the option's value looks like another address of its list, and otherwise
+ * 0. Without this check, "hive put --connect 127.0.0.1:8080 127.0.0.1:8081 x" would write x under the key
+ * "127.0.0.1:8081". An attached value (--connect=A) is not checked. */
 static int check_next_word(const struct parser *parser, const struct hive_option *option)
 {
     struct hive_address first, second;
@@ -135,7 +136,8 @@ static int check_next_word(const struct parser *parser, const struct hive_option
         option->name, option->name, value);
 }
 
-/* The `choices` of an INT are names for numbers: "heavy=1000". Other texts stay as they are. */
+/* Returns the number, as a text, for which the name `text` stands, or else `text` itself. The `choices` of an
+ * INT option define such names: "heavy=1000". */
 static const char *resolve_name(const struct hive_option *option, const char *text)
 {
     for (const char *const *at = option->choices; option->type == HIVE_OPTION_INT && at && *at; at++)
@@ -154,7 +156,8 @@ static int set_value(struct parser *parser, const struct hive_option *option, co
     return result;
 }
 
-/* True if the next word is another item of this list. In "--hosts a status", it is a misplaced verb. */
+/* Returns true if the next word is another item of the list `option`. In "--hosts a status", the last word is
+ * a misplaced verb, and no item. */
 static bool continues_list(const struct parser *parser, const struct hive_option *option)
 {
     const char *word = parser->next < parser->argc ? parser->argv[parser->next] : "-";
@@ -218,7 +221,8 @@ static int parse_long(struct parser *parser, const char *word)
     return option ? take_value(parser, option, word[bytes] ? word + bytes + 1 : NULL) : -EINVAL;
 }
 
-/* "-qv" is "-q -v" if q is a flag. Otherwise, "v" is the value of -q. */
+/* Parses a word of short options. "-qv" is "-q -v" if q is a flag. Otherwise, "v" is the value of -q. Returns
+ * 0 or -EINVAL. */
 static int parse_letters(struct parser *parser, const char *word)
 {
     int result = 0;
@@ -275,7 +279,8 @@ static int add_argument(const struct parser *parser, const char *word)
                           command->synopsis);
 }
 
-/* Prints what one of the common options requested. Returns 1 if there was one. */
+/* Prints the help, version, man page or completion script if a common option has requested it, and then
+ * returns 1. Otherwise returns 0. */
 static int run_common(const struct parser *parser)
 {
     const struct hive_command *command = parser->command;

@@ -6,7 +6,7 @@
 
 #include "options/command.h"
 
-/* These take the name of a task in hive, and of a node in launcher. */
+/* These verbs take the name of a task in hive, and of a node in launcher. */
 #define VERBS_WITH_NAMES "logs restart stop"
 
 static const struct overview_row hive_groups[] = {

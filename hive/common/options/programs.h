@@ -1,5 +1,5 @@
-/* The verbs of hive and launcher by purpose. Each program lists its own in --help, and points to those of the
- * other one in errors. Main thread only. */
+/* The verbs of hive and launcher, grouped by purpose. Each program lists its own verbs in --help, and points
+ * to those of the other program in errors. Main thread only. */
 #ifndef OPTIONS_PROGRAMS_H
 #define OPTIONS_PROGRAMS_H
 
@@ -8,23 +8,27 @@
 
 struct options_verbs {
     const char *program;
-    /* What tells its verbs from the other program's verbs of the same name: they act on "tasks". */
+    /* What the program's verbs act on, such as "tasks". That tells them from the other program's verbs of the
+     * same name. */
     const char *subjects;
-    /* A purpose, and its verbs with spaces between them. */
+    /* Each row has a purpose, and its verbs with spaces between them. */
     const struct overview_row *groups;
 };
 
-/* NULL if it is neither of the two. */
+/* Returns the verbs of the program "hive" or "launcher", or NULL for any other name. */
 const struct options_verbs *options_verbs_of(const char *program);
 
-/* The other program, if it has this verb; or NULL. */
+/* Returns the verbs of the other program (launcher for hive, and hive for launcher) if they include `verb`.
+ * Otherwise returns NULL. */
 const struct options_verbs *options_other_with_verb(const char *program, const char *verb);
 
-/* For a program without verbs: -EINVAL and a pointer if the word is a verb of either; otherwise 0. */
+/* Refuses a word that is a verb of hive or launcher, in a program without verbs. Returns -EINVAL with a
+ * message that names the right program, or 0 if the word is no such verb. */
 int options_refuse_verb(const char *word, struct hive_error *error);
 
-/* The end of a message about an unknown task or node, if the running verb takes a name in both programs:
- * ". For nodes and local clusters, use 'launcher restart'". Otherwise "". Valid until the next call. */
+/* Returns a hint for the end of a message about an unknown task or node, such as ". For nodes and local
+ * clusters, use 'launcher restart'". Returns "" unless the running verb takes a name in both programs. The
+ * text is valid until the next call. */
 const char *options_other_verb_hint(void);
 
 #endif

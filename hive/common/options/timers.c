@@ -23,7 +23,8 @@ static const struct {
     {"every", false},
 };
 
-/* The command's option for a row of the table, or NULL. 0.3.0 had no verb that runs a program. */
+/* Returns the command's option for a row of the table `known`, or NULL. A verb that runs a program has none,
+ * since 0.3.0 had no such verb. */
 static const struct hive_option *option_of(const struct options_timers *timers, size_t row)
 {
     const struct hive_option *option = timers->command->program_argument ? NULL : timers->command->options;
@@ -33,14 +34,16 @@ static const struct hive_option *option_of(const struct options_timers *timers, 
     return NULL;
 }
 
-/* Of a range, its minimum. 0 if the command has no such option. */
+/* Returns the current value of the option for a row of the table, or its minimum if it is a range. Returns 0
+ * if the command has no such option. */
 static int64_t value_ms(const struct options_timers *timers, size_t row)
 {
     const struct hive_option *option = option_of(timers, row);
     return option ? *(const int64_t *)((const char *)timers->target + option->offset) : 0;
 }
 
-/* The launcher may pass the option on in --queen-args, also abbreviated. Only the nodes know its value. */
+/* Returns true if the launcher's --queen-args seem to contain the option for this row, perhaps abbreviated.
+ * Then only the nodes know its value. */
 static bool is_passed_on(const struct options_timers *timers, size_t row)
 {
     char start[sizeof "--xx"];
@@ -56,6 +59,8 @@ static bool is_passed_on(const struct options_timers *timers, size_t row)
     return false;
 }
 
+/* Returns true if each time that must be shorter than another is so, as the heartbeat and the election
+ * timeout. */
 static bool are_in_order(const struct options_timers *timers)
 {
     for (size_t row = 0; row < OPTIONS_TIMERS; row++) {

@@ -23,7 +23,8 @@ void hive_strings_finish(struct hive_strings *strings)
     *strings = (struct hive_strings){0};
 }
 
-/* An option without bounds takes any number that is not negative. */
+/* Returns true if `value` is within the option's bounds. An option without bounds takes any number that is
+ * not negative. */
 static bool is_in_range(const struct hive_option *option, int64_t value)
 {
     bool has_range = option->min || option->max;
@@ -45,7 +46,8 @@ int hive_parse_duration(const char *text, int64_t *ms)
     return parse_whole_ms(text, &unit_ms, ms) ? 0 : -EINVAL;
 }
 
-/* In "1-2s", the second unit counts for both. Without any, they are milliseconds. */
+/* Parses a range of durations, and returns false if it is invalid. In "1-2s", the second unit counts for both
+ * numbers. Without any unit, they are milliseconds. */
 static bool parse_range(const char *text, int64_t *min_ms, int64_t *max_ms)
 {
     static const char *const dashes[] = {"-", "–", ".."};
@@ -63,7 +65,7 @@ static bool parse_range(const char *text, int64_t *min_ms, int64_t *max_ms)
     return is_valid;
 }
 
-/* "24h", "60s" or "100ms". */
+/* Writes a duration in the largest of three units that divides it: "24h", "60s" or "100ms". */
 static void print_duration(int64_t ms, char text[24])
 {
     bool is_hours = ms && ms % (3600 * 1000) == 0, is_seconds = ms && ms % 1000 == 0;
@@ -107,7 +109,7 @@ static bool has_unit(const struct hive_option *option, const char *unit)
     return option->unit && strcmp(option->unit, unit) == 0;
 }
 
-/* What the option counts, if it is a size; or 0. */
+/* Returns the size in bytes of the option's unit if the option is a size, and otherwise 0. */
 static int64_t unit_bytes(const struct hive_option *option)
 {
     return has_unit(option, "megabytes") ? HIVE_MEGABYTE : has_unit(option, "bytes");
@@ -161,7 +163,8 @@ static int set_choice(const struct hive_option *option, const char *text, int *f
                           option->name, options_join_choices(option, ", "), text, nearest.name);
 }
 
-/* If a list can also be given in a file, the blanks and commas in its name separate nothing. */
+/* Returns true if the list `option` can be given in a file, and `text` names a file. The blanks and commas in
+ * such a name separate nothing. */
 static bool is_file(const struct hive_option *option, const char *text)
 {
     struct stat status;
