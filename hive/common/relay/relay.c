@@ -14,13 +14,13 @@
 #include "hive/memory.h"
 
 #define BUFFER_BYTES (64 * 1024)
-/* A target that has failed is not tried for the first time, and only as a last resort for the second. */
+/* A target that has failed is not tried at all for RETRY_MS, and only as a last resort for AVOID_MS. */
 #define RETRY_MS       50
 #define AVOID_MS       2000
 #define KEEPALIVE_S    60
 #define PROBE_PAUSE_MS 500
-/* A connection to a target in doubt is probed at this interval, and reset after this many lost packets and
- * this time without an acknowledgement. */
+/* A target is in doubt if it is a former target or a backup. A connection to it is probed at this interval,
+ * and reset after this many lost packets and this time without an acknowledgement. */
 #define DOUBT_KEEPALIVE_S 1
 #define DOUBT_CHECK_MS    500
 #define DOUBT_PACKETS     2
@@ -30,12 +30,13 @@ struct target {
     TAILQ_ENTRY(target) link;
     struct relay *relay;
     char address[HIVE_ADDRESS_BYTES];
-    /* AF_UNSPEC: unknown. `resolved` belongs to the thread pool while `is_resolving`. */
+    /* The address to connect to, which is AF_UNSPEC while it is unknown. `resolved` belongs to the thread
+     * pool while `is_resolving`. */
     struct sockaddr_storage socket_address, resolved;
     uv_work_t resolution;
     bool is_listed, is_backup, has_name, is_resolving;
     size_t connections;
-    /* Loop time of the last failure; 0: it has accepted since. */
+    /* The loop's time at the last failure, or 0 if the target has accepted a connection since. */
     uint64_t failed_ms;
     int failure; /* a negative errno */
     /* Whether the last client or probe could connect. A probe counts among `connections`. */
@@ -66,11 +67,11 @@ struct pending_write {
 
 struct relay {
     struct relay_config config;
-    uv_tcp_t *listener; /* or NULL */
-    /* The least recently used one first. */
+    uv_tcp_t *listener; /* NULL while the relay does not listen */
+    /* The targets, with the least recently used one first. */
     TAILQ_HEAD(, target) targets;
     LIST_HEAD(, connection) connections;
-    /* The owner, and each target and connection. */
+    /* One reference for the owner, and one for each target and connection. */
     size_t references;
     /* A client has waited in vain since the last success. */
     bool is_failing;
@@ -236,6 +237,8 @@ static enum rank rank_of(const struct target *target, uint64_t now_ms)
     return target->is_backup ? RANK_BACKUP : RANK_GOOD;
 }
 
+/* Returns the least recently used target of the best rank, and makes it the most recently used. Returns NULL
+ * if no target is usable. */
 static struct target *pick(struct relay *relay, uint64_t now_ms)
 {
     struct target *best = NULL;
@@ -250,7 +253,7 @@ static struct target *pick(struct relay *relay, uint64_t now_ms)
     }
     if (!best)
         return NULL;
-    if (best->failed_ms) /* one client at a time finds out whether it is back */
+    if (best->failed_ms) /* one client at a time finds out whether the target is back */
         best->failed_ms = now_ms;
     TAILQ_REMOVE(&relay->targets, best, link);
     TAILQ_INSERT_TAIL(&relay->targets, best, link);
@@ -285,7 +288,8 @@ static void close_socket(uv_tcp_t *tcp, bool is_reset, uv_close_cb done)
         uv_close((uv_handle_t *)tcp, done);
 }
 
-/* A failure is passed on as a reset, so that nobody takes a part of a stream for all of it. */
+/* Closes both sockets of the connection, with a reset if `is_reset`. A failure is passed on as a reset, so
+ * that nobody takes a part of a stream for all of it. */
 static void close_connection(struct connection *connection, bool is_reset)
 {
     if (connection->is_closing)
@@ -297,8 +301,9 @@ static void close_connection(struct connection *connection, bool is_reset)
         close_socket(&connection->server, is_reset, on_closed);
 }
 
-/* A machine without power sends no reset, and TCP itself gives up only after minutes. A program that is
- * merely slow is safe from this, since its kernel acknowledges. */
+/* Resets the timer's connection if the target's machine no longer acknowledges packets. A machine without
+ * power sends no reset, and TCP itself gives up only after minutes. A program that is merely slow is safe
+ * from this, since its kernel acknowledges. */
 static void check_silence(uv_timer_t *timer)
 {
     struct connection *connection = timer->data;
@@ -313,6 +318,7 @@ static void check_silence(uv_timer_t *timer)
         close_connection(connection, true);
 }
 
+/* Runs check_silence for the connection as long as its target is a former target or a backup. */
 static void watch_silence(struct connection *connection)
 {
     bool is_in_doubt = !connection->target->is_listed || connection->target->is_backup;
@@ -351,8 +357,8 @@ static void on_probed(uv_connect_t *request, int status)
     end_probe(request->handle->data, status == 0);
 }
 
-/* With TCP_DEFER_ACCEPT, Linux delays the last packet of the handshake. The reset comes first, so the program
- * sees no connection. */
+/* Starts a trial connection to the target. With TCP_DEFER_ACCEPT, Linux delays the last packet of the
+ * handshake. The reset comes first, so the target's program sees no connection. */
 static void begin_probe(struct target *target)
 {
     const struct sockaddr *address = (struct sockaddr *)&target->socket_address;
@@ -399,7 +405,8 @@ static uv_stream_t *other_side(const uv_stream_t *stream)
                                                                         : &connection->client);
 }
 
-/* The other direction continues: it may still carry the answer. */
+/* Stops reading from `from`, and passes the end of its stream on to the other side. The other direction
+ * continues, as it may still carry the answer. Closes the connection once both directions have ended. */
 static void end_direction(uv_stream_t *from)
 {
     struct connection *connection = from->data;
@@ -460,7 +467,8 @@ static void on_read(uv_stream_t *from, ssize_t bytes, const uv_buf_t *buffer)
 
 /* ---- connecting ---- */
 
-/* The next target is tried when the socket is closed. */
+/* Records that the connection's target has failed with `code`, and closes the socket to it. The next target
+ * is tried when that socket is closed. */
 static void fail_attempt(struct connection *connection, int code)
 {
     connection->target->failure = code;
