@@ -14,7 +14,8 @@ int identity_load(const char *path, char **text, struct hive_error *error)
     return result;
 }
 
-/* Without a change nothing is written, so that a node can start again on a full disk. */
+/* Writes `text` to the file `path`, readable only by its owner. Nothing is written if the file already has
+ * this content, so that a node can start again on a full disk. */
 int identity_save(const char *path, const char *text, struct hive_error *error)
 {
     char *old;
@@ -54,8 +55,9 @@ int identity_issue(const struct identity *identity, const char *request, const c
     return result;
 }
 
-/* The user's own authority may be an intermediate one, whose issuer is not at hand. Those that Hive makes
- * are valid from 1970 on, which identifies them even if a name is damaged. */
+/* Returns true if the certificate is that of a root authority, which has signed it itself. The user's own
+ * authority may be an intermediate one, whose issuer is not at hand. Those that Hive makes are valid from
+ * 1970 on, which identifies them even if a name is damaged. */
 static bool is_root(gnutls_x509_crt_t certificate)
 {
     return gnutls_x509_crt_check_issuer(certificate, certificate) ||
