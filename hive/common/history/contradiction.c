@@ -9,7 +9,8 @@
 
 #include "hive/memory.h"
 
-/* Operation 0 stands for the put of "no value", which ended before all others began. */
+/* A put together with the reads of its value. Operation 0 stands for the put of "no value", which ended
+ * before all others began. */
 struct group {
     const struct hive_history_op *put, *first_ended;
     uint64_t last_invoked;
@@ -52,7 +53,8 @@ static struct contradiction find_unwritten(const struct hive_history *history, u
     return (struct contradiction){0};
 }
 
-/* Adds the operations that put `before` ahead of `after`, and returns the one of `after`. */
+/* Adds to `found` the operations which prove that the group `before` precedes the group `after`. Returns the
+ * number of the one that belongs to `after`. */
 static uint64_t add_order(struct contradiction *found, const struct hive_history *history, unsigned key,
                           const struct group *before, const struct group *after)
 {
@@ -74,7 +76,8 @@ static int by_first_end(const void *one, const void *other)
     return (a > b) - (a < b);
 }
 
-/* Returns the number of groups, which are sorted by their first end. */
+/* Fills `groups` with a group for each value of the key, sorted by the time at which their first operation
+ * ended. Returns the number of groups. */
 static size_t make_groups(const struct hive_history *history, unsigned key, struct group *groups)
 {
     size_t count = 1;

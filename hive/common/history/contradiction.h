@@ -14,13 +14,15 @@ enum contradiction_kind {
 
 struct contradiction {
     enum contradiction_kind kind;
-    /* Numbers of operations that are not linearizable even without all others, and the read among them. */
+    /* The numbers of operations that are not linearizable even without all the others, and that of the read
+     * among them. */
     uint64_t ops[CONTRADICTION_OPS], read;
     size_t count;
 };
 
-/* Checks one key, which does not exist at first. It always decides, in O(n log n) for n operations. `seen`
- * of a read may be any number. */
+/* Checks that the history of one key, which does not exist at first, is linearizable. Returns operations that
+ * contradict each other, or the kind CONTRADICTION_NONE. It always decides, in O(n log n) for n operations.
+ * `seen` of a read may be any number. */
 struct contradiction contradiction_find(const struct hive_history *history, unsigned key);
 
 #endif
