@@ -1,19 +1,55 @@
-/* The table of lasting directories: which drone has the data of which owner, and in which generation.
- * data_changes.c has the commands. */
+/*
+ * The data of services: directories that outlast the programs that use them. This is the overview for all
+ * files on the subject. docs/data.md describes it for users.
+ *
+ * The files are on one drone, and are not replicated. Drones fail and return, disks are cloned, and clusters
+ * are restored from old backups, so several directories can look like the same data. A program must never
+ * start on the wrong one, or start empty while its files exist. The replicated state therefore has a table,
+ * kept in this file, that records for each owner where its data is and which generation is current.
+ *
+ * - Owner: an application, which may be none, and a name of the form SERVICE.SLOT, such as "shop/db.1". The
+ *   slot numbers the instances of a service from 1. An owner has at most one row.
+ * - Store: the data directory of a drone. It has an id that survives a change of the drone's name or address.
+ * - Copy: a directory in a store with the files of some data. Each drone reports its copies to the leader.
+ * - Generation: a number that tells the current copy from older ones. Each assignment or adoption issues a
+ *   higher number, for one drone only.
+ * - Mark: at the leader's request, a drone durably writes the owner and the issued generation beside the
+ *   files. These two are the identity of the copy. The state then records the generation, and only then does
+ *   the program start. So all other copies have a lower generation.
+ * - Adoption: a user makes a chosen copy the current one.
+ * - Hold: a period in which no task is assigned to the data, for example while its files are being moved.
+ * - Given up: a user has deleted or abandoned the data. Its row remains without a place, to record that the
+ *   owner may start empty even if copies of the old data appear.
+ * - Heir and original: a service that moves into or out of an application becomes another owner, the heir.
+ *   The heir starts on a copy of the former owner's data. That data is the original, and is kept.
+ * - Torn: a copy that was made while a program was using the files, so it may be inconsistent.
+ * - Emptied: a copy that had files when it was last marked or left, and has none now.
+ * - Dismissed: an old copy that a user has knowingly replaced, so it raises no warning.
+ *
+ * Once a program has used data, only a user's command ends that data. The one exception is an heir's copy
+ * that is unchanged when the owner of the original returns. If the right copy is in doubt, the task waits
+ * until a user chooses.
+ *
+ * data_changes.c applies the commands, data_heirs.c finds heirs, and data_doubts.c handles restored clusters.
+ * On the leader, scheduler/data_places.c compares the reported copies with this table, and
+ * scheduler/data_requests.c sends the requests to drones. drone/copies.h describes the marks on disk.
+ */
 #include <assert.h>
 
 #include "hive/memory.h"
 #include "state/data_rows.h"
 
-/* The log of a restored cluster begins above this (store/restore.c), and no other log gets that long. Unlike
- * a flag, that also holds for backups of older formats. */
+/*
+ * The log of a restored cluster begins above this index (store/restore.c), and no other log gets that long.
+ * Unlike a flag, this test also works for backups of older formats.
+ */
 #define RESTORED_INDEX UINT64_C(1000000000000)
 
 struct data_row {
     RB_ENTRY(data_row) by_owner, by_place;
-    /* Only while it is being deleted. */
+    /* The link in the list `deleting`, used only while the data is being deleted. */
     LIST_ENTRY(data_row) link;
-    /* See struct dump. */
+    /* The number of the last dump that has this row or does not need it; see struct dump. */
     uint64_t dump;
     struct fsm_data data;
 };
@@ -23,11 +59,11 @@ RB_HEAD(place_tree, data_row);
 
 struct data {
     struct data_tree rows;
-    /* Begins with those that were given up, as they have no store. */
+    /* The rows by store and directory. Rows that were given up come first, as they have no store. */
     struct place_tree places;
     LIST_HEAD(, data_row) deleting;
     size_t count;
-    /* The next row of the dump. */
+    /* The next row that the running dump writes. */
     struct data_row *dump_next;
 };
 
@@ -78,7 +114,7 @@ void data_destroy(struct data *table)
     free(table);
 }
 
-/* The first row whose owner is not less. */
+/* Returns the first row whose owner is equal to `owner` or sorts after it, or NULL if there is none. */
 static struct data_row *row_from(const struct fsm *fsm, const struct fsm_data_owner *owner)
 {
     struct data_row key;
@@ -97,6 +133,7 @@ static bool is_given_up(const struct data_row *row)
     return row && row->data.phase == FSM_DATA_IS_GIVEN_UP;
 }
 
+/* Appends the row to `out` as a dump of the given state format stores it. */
 static void row_encode(const struct data_row *row, unsigned format, struct hive_buffer *out)
 {
     const struct fsm_data *data = &row->data;
@@ -137,8 +174,10 @@ void data_remove(struct fsm *fsm, const struct fsm_data_owner *owner)
     row_remove(fsm->data, row);
 }
 
-/* Removes one row that was given up. That is safe: copies of it then make its owner wait. False: there is
- * none. */
+/*
+ * Removes one row that was given up, and returns false if there is none. The removal is safe: if copies of
+ * that data appear later, they make their owner wait.
+ */
 static bool remove_given_up(struct fsm *fsm)
 {
     const struct data_row *row = RB_MIN(place_tree, &fsm->data->places);
@@ -276,7 +315,10 @@ bool fsm_data_is_busy(const struct fsm *fsm, const struct fsm_data *data)
     return data->is_deleting || (fsm_task_get(fsm, data->task, &task) && fsm_task_is_on_drone(&task));
 }
 
-/* No hold is that long unless the clock was set back. */
+/*
+ * Returns true if a hold keeps tasks from being assigned to the data at `time_ms`. A hold that ends
+ * implausibly far in the future is ignored, since the clock must have been set back.
+ */
 bool fsm_data_is_held(const struct fsm_data *data, int64_t time_ms)
 {
     return time_ms < data->held_until_ms && data->held_until_ms - INT64_C(2) * FSM_HOLD_MOST_MS <= time_ms;
@@ -308,6 +350,10 @@ static void dump_next(struct fsm *fsm, struct hive_buffer *out)
         row_encode(row, fsm->dump.format, out);
 }
 
+/*
+ * Reads a string of a dump into `text`, which has room for `bytes`. Returns false if the string is too long
+ * or not valid text.
+ */
 static bool load_text(struct bytes_reader *reader, char *text, size_t bytes)
 {
     struct fsm_bytes found;
@@ -317,6 +363,7 @@ static bool load_text(struct bytes_reader *reader, char *text, size_t bytes)
 
 #define LOAD_TEXT(array) load_text(reader, array, sizeof(array))
 
+/* Reads the fields that format 5 added to a row. Returns false if they are not valid. */
 static bool load_format_5(struct bytes_reader *reader, struct fsm_data *data)
 {
     data->phase = (enum fsm_data_phase)bytes_get_number(reader, 1);
@@ -328,6 +375,7 @@ static bool load_format_5(struct bytes_reader *reader, struct fsm_data *data)
            data->generation <= data->issued && data->issued < INT64_MAX && data->held_until_ms >= 0;
 }
 
+/* Reads one row of a dump and adds it to the table. Returns NULL, or a text that says what is wrong. */
 static const char *load(struct fsm *fsm, struct bytes_reader *reader)
 {
     struct fsm_data data = {.task = bytes_get_number(reader, 8)};
@@ -359,7 +407,7 @@ static const char *load(struct fsm *fsm, struct bytes_reader *reader)
 
 static const char *load_end(struct fsm *fsm)
 {
-    (void)fsm; /* its tasks and drones need not exist any more */
+    (void)fsm; /* The tasks and drones that rows name need not exist any more. */
     return NULL;
 }
 

@@ -1,14 +1,23 @@
-/* The commands for lasting directories. Data begins with the first assignment for its owner, or with an
- * adoption, and once it has been used, only a user's command ends it. */
+/*
+ * Applies the commands that change the table of data; see data.c for the overview and the terms. Data begins
+ * with the first assignment for its owner, or with an adoption.
+ */
 #include <inttypes.h>
 
 #include "state/data_rows.h"
 #include "state/task_rows.h"
 
-/* Drones accept 15 digits. A copy that claims nearly as much is ignored, or no number would be left. */
+/*
+ * The limit for generations that copies report. Drones accept 15 digits, so a higher claim is ignored, or no
+ * number would be left to issue.
+ */
 #define GENERATION_END UINT64_C(999000000000000)
 
-/* The log index is greater than all that this cluster has issued. Copies of other clusters can be ahead. */
+/*
+ * Issues the next generation for the data: a number above the last one issued and above `seen`, the highest
+ * generation that a copy has. That is normally the log index of the command, but copies from other clusters
+ * can be ahead of the log.
+ */
 static void issue(struct fsm_data *data, uint64_t index, uint64_t seen)
 {
     if (seen > data->issued && seen < GENERATION_END)
@@ -16,7 +25,10 @@ static void issue(struct fsm_data *data, uint64_t index, uint64_t seen)
     data->issued = index > data->issued ? index : data->issued + 1;
 }
 
-/* Takes the drone and the store of the command. False: there is no such drone. */
+/*
+ * Sets the drone and the store of `data` to those in the command. Returns false if that drone is not
+ * registered.
+ */
 static bool set_place(const struct fsm *fsm, struct fsm_data *data, const struct fsm_command *command)
 {
     struct fsm_drone drone;
@@ -51,6 +63,7 @@ enum fsm_status data_check(const struct fsm *fsm, const struct fsm_task *task,
     return is_checked && is_identified && !fsm_data_is_held(data, command->time_ms) ? FSM_OK : FSM_CONFLICT;
 }
 
+/* Returns the first record of data for the owner of `task`, with a unique directory name but no drone yet. */
 static struct fsm_data new_data(const struct fsm *fsm, uint64_t index, const struct fsm_task *task,
                                 const struct fsm_command *command)
 {
@@ -81,7 +94,10 @@ void data_bind(struct fsm *fsm, uint64_t index, const struct fsm_task *task,
     data_put(fsm, &data);
 }
 
-/* Copies the row that the command names. If there is none, it sets the status and returns false. */
+/*
+ * Copies the row that the command's key names to `data`. If the key names no row or is ambiguous, sets the
+ * result to FSM_NOT_FOUND and returns false.
+ */
 static bool get_named(const struct fsm *fsm, const struct fsm_command *command, struct fsm_data *data,
                       struct fsm_result *result)
 {
@@ -115,7 +131,7 @@ void data_marked(struct fsm *fsm, uint64_t index, const struct fsm_command *comm
 
 /* ---- deleting and abandoning ---- */
 
-/* The newest unfinished task that has this data; 0: none. */
+/* Returns the number of the newest unfinished task that uses or waits for the owner's data, or 0. */
 static uint64_t find_user(const struct fsm *fsm, const struct fsm_data_owner *owner)
 {
     const struct fsm_data *data = fsm_data_find(fsm, owner);
@@ -126,7 +142,7 @@ static uint64_t find_user(const struct fsm *fsm, const struct fsm_data_owner *ow
     return 0;
 }
 
-/* The task that has the data on a drone, or NULL. */
+/* Returns the task that was last assigned to the data if that task is still on a drone, or else NULL. */
 static struct task_row *find_program(const struct fsm *fsm, const struct fsm_data *data)
 {
     struct task_row *row = task_row_find(fsm->tasks, data->task);
@@ -142,6 +158,7 @@ bool fsm_data_is_in_use(const struct fsm *fsm, const struct fsm_data *data)
             task.slot <= service.replicas);
 }
 
+/* Records that the owner has no data any more. Formats before 5 cannot record that, and remove the row. */
 static void give_up(struct fsm *fsm, const struct fsm_data_owner *owner)
 {
     if (fsm->format >= 5)
@@ -167,8 +184,10 @@ void data_delete(struct fsm *fsm, uint64_t index, const struct fsm_command *comm
     data_put(fsm, &data);
 }
 
-/* Data is deleted if its only attempt has failed before it was ready, and has left no file. The next attempt
- * then begins new data on any drone. */
+/*
+ * Applies FSM_DATA_UNUSED: starts the deletion of data whose only attempt has failed before it was ready and
+ * has left no file. The next attempt then begins new data on any drone.
+ */
 void data_unused(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
                  struct fsm_result *result)
 {
@@ -202,8 +221,11 @@ void data_deleted(struct fsm *fsm, uint64_t index, const struct fsm_command *com
     give_up(fsm, &data.owner);
 }
 
-/* A task without a row may wait because of copies that the cluster does not know. These are abandoned
- * then. */
+/*
+ * Applies FSM_DATA_ABANDON: stops the task that has the named data, and gives the data up without deleting
+ * files. This also works for an owner without a row, whose task may wait because of copies that the cluster
+ * has no record of.
+ */
 void data_abandon(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
                   struct fsm_result *result)
 {
@@ -228,7 +250,10 @@ void data_abandon(struct fsm *fsm, uint64_t index, const struct fsm_command *com
 
 /* ---- holding and adopting ---- */
 
-/* Its attempt is stopped, and then it is pending again. */
+/*
+ * Requests that the task's attempt is stopped, after which the task is pending again. Names the task in
+ * `result`.
+ */
 static void evict(struct fsm *fsm, struct task_row *row, struct fsm_result *result)
 {
     task_row_save(fsm, row);
@@ -236,6 +261,10 @@ static void evict(struct fsm *fsm, struct task_row *row, struct fsm_result *resu
     result->task = row->task.number;
 }
 
+/*
+ * Returns true if the data is not being deleted and, if the command has a condition, the last issued
+ * generation is the one that the command expects.
+ */
 static bool is_as_expected(const struct fsm_data *data, const struct fsm_command *command)
 {
     return !data->is_deleting &&
@@ -259,7 +288,10 @@ void data_hold(struct fsm *fsm, uint64_t index, const struct fsm_command *comman
     data_put(fsm, &data);
 }
 
-/* A user has chosen another copy. That also decides between this data and the copy of an idle heir. */
+/*
+ * Records in `data` that a user has replaced its copy by another one. `is_seen` is true if the leader saw the
+ * replaced copy at that time. The choice also decides between this data and the copy of an idle heir.
+ */
 static void record_replacement(const struct fsm *fsm, struct fsm_data *data, bool is_seen)
 {
     const struct fsm_data *heir = data_recorded_heir(fsm, data);
@@ -290,9 +322,10 @@ void data_adopt(struct fsm *fsm, uint64_t index, const struct fsm_command *comma
         result->status = FSM_FULL;
     if (result->status != FSM_OK)
         return;
-    if (fsm->format >= 6 && other && !old && command->condition == FSM_IF_INDEX) /* it is taken over */
+    /* The new owner takes the data over. */
+    if (fsm->format >= 6 && other && !old && command->condition == FSM_IF_INDEX)
         data.created_index = other->created_index;
-    if (other) /* a directory has one owner */
+    if (other) /* A directory has only one owner. */
         give_up(fsm, &other->owner);
     if (program)
         evict(fsm, program, result);
@@ -304,7 +337,10 @@ void data_adopt(struct fsm *fsm, uint64_t index, const struct fsm_command *comma
     data_put(fsm, &data);
 }
 
-/* The condition is about the source, which must not have been used since it was copied. */
+/*
+ * Applies FSM_DATA_INHERIT: records a finished copy of an original as the data of its heir. The command's
+ * condition refers to the original, which must not have been used since it was copied.
+ */
 void data_inherit(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
                   struct fsm_result *result)
 {
@@ -331,7 +367,11 @@ void data_inherit(struct fsm *fsm, uint64_t index, const struct fsm_command *com
     data_put(fsm, &heir);
 }
 
-/* A drone can fail just before its copy is replaced, while the leader still counts it as connected. */
+/*
+ * Is called before the attempt of `task` is given up on a lost drone. If the task was being stopped because
+ * its copy was replaced, records that the leader did not see that copy. A drone can fail just before its copy
+ * is replaced, while the leader still counts it as connected.
+ */
 void data_on_given_up(struct fsm *fsm, const struct fsm_task *task)
 {
     const struct fsm_data *found = fsm_data_of(fsm, task);
@@ -356,7 +396,11 @@ void data_doubt_copies(struct fsm *fsm, uint64_t index)
 
 /* ---- from format 4 to 5 ---- */
 
-/* That of its last task. If that is forgotten, that of a service which was already there at the time. */
+/*
+ * Returns the application that owns data of format 4: the application of the data's last task. If that task
+ * is forgotten, it is the application of a service of the same name that already existed then, or else
+ * FSM_UNKNOWN_APPLICATION.
+ */
 static const char *find_application(const struct fsm *fsm, const struct fsm_data *data)
 {
     const struct task_row *row = task_row_find(fsm->tasks, data->task);

@@ -1,7 +1,13 @@
-/* A restored cluster may lack the records of data that began after its backup. It creates new data once a
- * user has confirmed that, or has released all tasks and the drones of the backup are back. Both are recorded
- * as data that was given up: FSM_UNRECORDED_DATA, and a row for each drone that is still awaited, whose name
- * is that of the drone after a '?'. */
+/*
+ * Decides when a restored cluster may create new data; see data.c for the overview.
+ *
+ * A restored cluster lacks the records of data that began after its backup, so a service could start empty
+ * although a drone has its files. The cluster therefore creates new data only after a user has confirmed
+ * that, or after a user has released all tasks and the drones of the backup are back.
+ *
+ * Both facts are stored as rows that were given up: the row FSM_UNRECORDED_DATA for the confirmation or
+ * release, and one row for each drone that is still awaited, named like the drone with a leading '?'.
+ */
 #include "state/data_rows.h"
 
 static struct fsm_data_owner unrecorded(void)
@@ -9,13 +15,17 @@ static struct fsm_data_owner unrecorded(void)
     return fsm_data_owner_parse(fsm_bytes_of(FSM_UNRECORDED_DATA));
 }
 
-/* The first awaited drone, or the one after `row`; NULL: there is none. */
+/*
+ * Returns the row of the awaited drone after `row`, or of the first one if `row` is NULL. Returns NULL after
+ * the last one.
+ */
 static const struct fsm_data *next_awaited(const struct fsm *fsm, const struct fsm_data *row)
 {
     row = row ? data_row_next(row) : data_row_from(fsm, &(struct fsm_data_owner){.name = "?\x01"});
     return row && *row->owner.name == '?' ? row : NULL;
 }
 
+/* Returns true if a user has released all tasks or confirmed new data since the restore. */
 static bool is_released(const struct fsm *fsm)
 {
     const struct fsm_data_owner owner = unrecorded();
@@ -36,6 +46,7 @@ const char *fsm_data_awaited_drone(const struct fsm *fsm, const char **address)
     return row->owner.name + 1;
 }
 
+/* Adds the row that records that the restored cluster waits for this drone. Always returns true. */
 static bool await_drone(const struct fsm_drone *drone, void *fsm)
 {
     struct fsm_data row = {.owner = unrecorded(), .phase = FSM_DATA_IS_GIVEN_UP};

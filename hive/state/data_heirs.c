@@ -1,13 +1,20 @@
-/* Data is copied between an application and no application, but never between two applications. */
+/*
+ * Finds the original that an heir gets a copy of, and the heir of an original; see data.c for the terms. Data
+ * is copied between an application and no application, but never between two applications.
+ */
 #include "state/data_rows.h"
 #include "state/task_rows.h"
 
+/* Returns true if the application that owns the data is unknown; see FSM_UNKNOWN_APPLICATION. */
 static bool is_unknown(const struct fsm_data *data)
 {
     return strcmp(data->owner.application, FSM_UNKNOWN_APPLICATION) == 0;
 }
 
-/* The first unfinished service or schedule that could have data of this name, or the one after `row`. */
+/*
+ * Returns the next unfinished service or schedule after `row` that could own data called `name`, such as a
+ * service "db" for "db.1". Starts with the first one if `row` is NULL, and returns NULL after the last one.
+ */
 static struct task_row *next_claimant(const struct fsm *fsm, const char *name, struct task_row *row)
 {
     char service[FSM_DATA_NAME_BYTES];
@@ -26,7 +33,10 @@ bool fsm_data_is_kept(const struct fsm *fsm, const struct fsm_data *data)
     return false;
 }
 
-/* True if another application waits for its first data of this name, too. */
+/*
+ * Returns true if a service or schedule of another application than the heir's also waits for its first data
+ * of the heir's name.
+ */
 static bool has_rival(const struct fsm *fsm, const struct fsm_data_owner *heir)
 {
     struct fsm_data_owner rival = *heir;
@@ -39,8 +49,11 @@ static bool has_rival(const struct fsm *fsm, const struct fsm_data_owner *heir)
     return false;
 }
 
-/* Returns true if the data that an owner has given up was the original of `data`. The row no longer records
- * that, but the tasks show it: `data` came from another owner, and has run since the owner's last task. */
+/*
+ * Returns true if `given_up`, the data that an owner has given up, was the original of `data`. The row no
+ * longer records that, but the tasks show it: `data` came from another owner, and has run since the last task
+ * of the owner of `given_up`.
+ */
 static bool was_its_original(const struct fsm *fsm, const struct fsm_data *data,
                              const struct fsm_data *given_up)
 {
@@ -58,9 +71,12 @@ static bool was_its_original(const struct fsm *fsm, const struct fsm_data *data,
     return true;
 }
 
-/* Returns true if an owner that has given up its own data wants to start empty, instead of on a copy of
- * `data`. It does not if `data` has started since, or if the user has only removed its original. Before
- * format 6, that order was not recorded, and only data that no task has had counts as later. */
+/*
+ * Returns true if an owner that has given up its own data should start empty, instead of on a copy of `data`.
+ * `given_up` is that owner's row, or NULL. Returns false if a task has started on `data` since then, or if
+ * the user has only removed the original of `data`. Before format 6, the order of these events was not
+ * recorded, and only data that no task has had counts as later.
+ */
 static bool is_declined(const struct fsm *fsm, const struct fsm_data *data, const struct fsm_data *given_up)
 {
     if (!given_up)
@@ -89,8 +105,10 @@ const struct fsm_data *data_recorded_heir(const struct fsm *fsm, const struct fs
     return NULL;
 }
 
-/* Returns true if `row` may have taken over the copy that was made of `original`: it did not exist yet at
- * that time, and has adopted files since. */
+/*
+ * Returns true if the owner of `row` may have taken over the copy that was made of `original`: the row did
+ * not exist yet when the copy was made, and has adopted files since.
+ */
 static bool may_have_taken_copy(const struct fsm_data *row, const struct fsm_data *original)
 {
     bool existed_before = row->created_index && row->created_index < original->bequeathed_index;
@@ -127,7 +145,8 @@ struct fsm_inheritance fsm_data_inheritance(const struct fsm *fsm, const struct 
     for (const struct fsm_data *data = NULL; (data = next_namesake(fsm, heir, data));) {
         bool is_between_applications = *heir->application && *data->owner.application;
         if (data->phase == FSM_DATA_IS_GIVEN_UP || fsm_data_heir(fsm, data)) {
-            found.is_ambiguous |= is_between_applications && !own; /* the data may have come from there */
+            /* The data may have come from that application. */
+            found.is_ambiguous |= is_between_applications && !own;
         } else if ((!is_between_applications || is_unknown(data)) && !data->is_deleting &&
                    !is_declined(fsm, data, own) && !fsm_data_is_kept(fsm, data)) {
             found.is_ambiguous |= found.data || is_between_applications || has_rival(fsm, heir);

@@ -1,5 +1,8 @@
-/* A description is opaque to the state, but for a few members. Its application and whether it has data are
- * read from it, so that tasks from older logs and older clients have them, too. */
+/*
+ * Reads the few members of a task's JSON description that the state needs; the rest is opaque to the state.
+ * The application and the use of data are read from the description, so that tasks from older logs and older
+ * clients have them, too.
+ */
 #include "state/task_rows.h"
 
 static bool starts_with(struct fsm_bytes bytes, const char *text)
@@ -7,8 +10,11 @@ static bool starts_with(struct fsm_bytes bytes, const char *text)
     return bytes.size >= strlen(text) && memcmp(bytes.data, text, strlen(text)) == 0;
 }
 
-/* What follows `start`, the beginning of a member, in the JSON object with which `json` begins; or nothing.
- * Descriptions are stored without white space. */
+/*
+ * Finds the top-level member that begins with the text `start` in the JSON object at the beginning of `json`,
+ * and returns all bytes after that text. Returns no bytes if there is no such member. It relies on
+ * descriptions being stored without white space.
+ */
 static struct fsm_bytes after_member(struct fsm_bytes json, const char *start)
 {
     bool is_quoted = false;
@@ -44,6 +50,7 @@ bool description_has_data(struct fsm_bytes spec)
     return after_member(spec, "\"data\":true").size > 0;
 }
 
+/* Returns true if the member "env" of the description contains the text "$PORT_". */
 static bool env_mentions_port(struct fsm_bytes spec)
 {
     struct fsm_bytes env = after_member(spec, "\"env\":");

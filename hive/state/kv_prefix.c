@@ -1,13 +1,15 @@
-/* Deletes the keys with a prefix, one page with each command, so that none delays a heartbeat. All queens
- * must end a page at the same key: a change of these limits needs a new format. */
+/*
+ * Deletes the keys with a prefix. Each command deletes one page of keys, so that no command delays a
+ * heartbeat. All queens must end a page at the same key, so a change of these limits needs a new format.
+ */
 #include <assert.h>
 
 #include "base/lock_keys.h"
 #include "state/tables.h"
 
 #define PAGE_KEYS  2048
-#define PAGE_BYTES ((size_t)4 * 1024 * 1024) /* a dump may need a copy of the values */
-#define PAGE_LOCKS 64                        /* they are stored with the result */
+#define PAGE_BYTES ((size_t)4 * 1024 * 1024) /* A dump may need a copy of the deleted values. */
+#define PAGE_LOCKS 64                        /* The keys of held locks are stored with the result. */
 
 struct page {
     struct fsm *fsm;
@@ -16,7 +18,11 @@ struct page {
     bool has_more;
 };
 
-/* Without its key, a lock would get a second holder. Without its ticket, a waiter would lose its place. */
+/*
+ * Adds a key to the page that is being deleted, or returns false if the page is full. The keys of held locks,
+ * the tickets of their waiters and the join tokens are spared: without its key, a lock would get a second
+ * holder, and without its ticket, a waiter would lose its place.
+ */
 static bool choose(const struct fsm_kv *entry, void *context)
 {
     struct page *page = context;

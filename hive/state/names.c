@@ -1,5 +1,7 @@
-/* Names belong to their application: "shop/web" for a task, and "shop/db.1" for data. A name alone is enough
- * while it is unique. */
+/*
+ * Resolves and prints the names of tasks and data. A name belongs to its application, as in "shop/web" for a
+ * task and "shop/db.1" for data. The name alone is enough while it is unique.
+ */
 #include <assert.h>
 #include <inttypes.h>
 
@@ -84,15 +86,16 @@ struct fsm_data_owner fsm_data_owner_parse(struct fsm_bytes word)
 
 typedef const struct fsm_data *heir_finder(const struct fsm *fsm, const struct fsm_data *data);
 
-/* The owners that a word can mean. */
+/* The search for the owners that a user's word can mean. `count` is 0, 1, or 2 for more. */
 struct meanings {
     const char *word;
-    /* Data that has an heir is meant only by its full name. */
+    /* The function that finds heirs. Data that has an heir is meant only by its full name. */
     heir_finder *find_heir;
     struct fsm_data_owner first;
     unsigned count;
 };
 
+/* Counts `owner` among the meanings if the searched word matches it. */
 static void consider(struct meanings *meanings, const struct fsm_data_owner *owner)
 {
     if (!fsm_name_matches(meanings->word, owner->application, owner->name))
@@ -103,6 +106,7 @@ static void consider(struct meanings *meanings, const struct fsm_data_owner *own
         meanings->count = strcmp(owner->application, meanings->first.application) == 0 ? 1 : 2;
 }
 
+/* Counts the owners of existing data that the searched word matches, except originals that have an heir. */
 static void consider_rows(const struct fsm *fsm, struct meanings *meanings)
 {
     struct fsm_data_owner least = fsm_data_owner_parse(fsm_bytes_of(meanings->word));
@@ -116,6 +120,10 @@ static void consider_rows(const struct fsm *fsm, struct meanings *meanings)
             consider(meanings, &data->owner);
 }
 
+/*
+ * Sets `owner` to the owner of data that `word` means, and returns the number of candidates: 0, 1, or 2 for
+ * more. `find_heir` decides which data has an heir, and so is meant only by its full name.
+ */
 static unsigned resolve(const struct fsm *fsm, struct fsm_bytes word, heir_finder *find_heir,
                         struct fsm_data_owner *owner)
 {

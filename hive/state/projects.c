@@ -1,6 +1,10 @@
-/* The table of projects and their pieces. An upload begins with the index, which adds an empty row for each
- * piece that is missing. A task is accepted only if its project is complete, and a sweep spares the projects
- * of tasks. Both are decided here, in the order of the log, so no task can lose its files. */
+/*
+ * The table of projects and their pieces; see project/project.h for the overview.
+ *
+ * An upload begins with the index, which adds an empty row for each piece that is missing. A task is accepted
+ * only if its project is complete, and a sweep, which frees unneeded projects, spares the projects of tasks.
+ * Both are decided here, in the order of the log, so no task can lose its files.
+ */
 #include "state/projects.h"
 
 #include <assert.h>
@@ -9,8 +13,9 @@
 #include "state/tables.h"
 
 enum {
-    ROW_BYTES = 192,               /* what a row counts besides its content */
-    SWEEP_BYTES = 4 * 1024 * 1024, /* freed by one command, since a dump may have to copy them first */
+    ROW_BYTES = 192, /* the size that a row counts besides its content */
+    /* The bytes after which one sweep stops, since a dump may have to copy them first. */
+    SWEEP_BYTES = 4 * 1024 * 1024,
 };
 
 _Static_assert(ROW_BYTES + PROJECT_INDEX_ROW_BYTES <= FSM_INDEX_GROWTH * PROJECT_INDEX_ROW_BYTES,
@@ -18,22 +23,28 @@ _Static_assert(ROW_BYTES + PROJECT_INDEX_ROW_BYTES <= FSM_INDEX_GROWTH * PROJECT
 
 struct row {
     RB_ENTRY(row) by_name;
-    /* See struct dump. */
+    /* The number of the last dump that has this row or does not need it; see struct dump. */
     uint64_t dump;
     /* The id of a project and its index, or the hash of a piece and its compressed bytes. */
     struct fsm_bytes name, content;
-    /* Of a project: the last step of an upload. */
+    /* For a project: the time of the last step of an upload. */
     int64_t uploaded_at_ms;
-    /* Of a project: the results of the last find_unneeded, which are no part of the state. `ended_at_ms` is
-     * of its last task that can be restarted; 0: there is none. */
+    /*
+     * For a project: the results of the last find_unneeded, which are no part of the replicated state.
+     * `ended_at_ms` is the end of its last task that can be restarted, or 0 if there is none.
+     */
     bool is_needed;
     int64_t ended_at_ms;
-    /* Of a project: the results of the last mark_spare. The newest revision that has it, and whether a plain
-     * rollback would need it. */
+    /*
+     * For a project: the results of the last mark_spare. They are the log index and the time of the newest
+     * revision that has the project, and whether a plain rollback would need the project.
+     */
     uint64_t revised_index;
     int64_t revised_at_ms;
     bool is_previous;
-    /* Of a piece: how often indexes name it; and while they are counted, spare ones. */
+    /*
+     * For a piece: how often indexes name it, and how often spare ones do (only in fsm_projects_spare_bytes).
+     */
     size_t users, spare_users;
 };
 
@@ -43,7 +54,7 @@ struct projects {
     struct row_tree rows;
     size_t count, unused_pieces;
     uint64_t bytes;
-    /* The next row of the dump. */
+    /* The next row that the running dump writes. */
     struct row *dump_next;
 };
 
@@ -52,7 +63,7 @@ static bool is_project(const struct row *row)
     return row && row->name.size == PROJECT_ID_DIGITS;
 }
 
-/* Projects come first. */
+/* Orders rows by name, with all projects before all pieces. */
 static int row_compare(const struct row *a, const struct row *b)
 {
     if (is_project(a) != is_project(b))
@@ -62,7 +73,7 @@ static int row_compare(const struct row *a, const struct row *b)
 
 TABLE_TREE(row_tree, row, by_name, row_compare)
 
-/* The project after this one (NULL: the first), or NULL. */
+/* Returns the project after `project`, or the first one if `project` is NULL. Returns NULL after the last. */
 static struct row *next_project(const struct fsm *fsm, struct row *project)
 {
     struct row *next = project ? RB_NEXT(row_tree, , project) : RB_MIN(row_tree, &fsm->projects->rows);
@@ -117,7 +128,7 @@ static void row_encode(const struct row *row, struct hive_buffer *out)
     dump_row_end(out, at);
 }
 
-/* Called before the row changes or is removed, so that a dump gets the old version. */
+/* Gives a running dump the old version of the row. It must be called before the row changes or is removed. */
 static void row_save(struct fsm *fsm, struct row *row)
 {
     if (dump_lacks(&fsm->dump, &projects_table, &row->dump))
@@ -160,7 +171,7 @@ struct fsm_bytes fsm_project_piece(const struct fsm *fsm, struct fsm_bytes hash)
     return row ? row->content : fsm_bytes_of("");
 }
 
-/* The piece that FSM_PROJECT_PIECE is for, or NULL. */
+/* Returns the row of the piece that an FSM_PROJECT_PIECE command uploads, or NULL if there is no such row. */
 static struct row *piece_of(const struct fsm *fsm, const struct fsm_command *command)
 {
     struct fsm_bytes index = fsm_project_index(fsm, command->key);
@@ -186,7 +197,10 @@ uint64_t fsm_store_bytes(const struct fsm *fsm)
     return fsm_kv_bytes(fsm) + fsm_projects_bytes(fsm);
 }
 
-/* The specification that the command would put to work. */
+/*
+ * Returns the description that the command would run: that of the task for a restart, that of the target
+ * revision for a rollback, and otherwise the command's own.
+ */
 static struct fsm_bytes spec_of(const struct fsm *fsm, const struct fsm_command *command)
 {
     struct fsm_task task;
@@ -224,6 +238,7 @@ static void use_piece(struct projects *table, struct row *piece)
         table->unused_pieces--;
 }
 
+/* Sets the upload time of the command's project, which keeps sweeps from freeing the project for a while. */
 static void record_upload(struct fsm *fsm, const struct fsm_command *command)
 {
     struct row *project = row_find(fsm, command->key);
@@ -272,7 +287,10 @@ struct census {
     uint32_t ttl_ms;
 };
 
-/* In both directions, or a clock that was set back would keep garbage for as long. */
+/*
+ * Returns true if `time_ms` is less than `ttl_ms` away from `now_ms`. Both directions count, or a clock that
+ * was set back would keep garbage for as long as it was set back.
+ */
 static bool is_recent(int64_t now_ms, int64_t time_ms, uint32_t ttl_ms)
 {
     uint64_t age_ms = (uint64_t)now_ms - (uint64_t)time_ms;
@@ -285,6 +303,7 @@ static struct row *project_of(const struct fsm *fsm, struct fsm_bytes spec)
     return id.size ? row_find(fsm, id) : NULL;
 }
 
+/* Marks the project that the description uses, if it has one, as needed. */
 static void mark_spec(const struct fsm *fsm, struct fsm_bytes spec)
 {
     struct row *project = project_of(fsm, spec);
@@ -292,7 +311,10 @@ static void mark_spec(const struct fsm *fsm, struct fsm_bytes spec)
         project->is_needed = true;
 }
 
-/* A task that has ended can be restarted, unless it belongs to a service or schedule. */
+/*
+ * Records the end of a finished task in its project, and marks the project as needed if the end is recent,
+ * since the task can be restarted. Instances of services and runs of schedules cannot, and are ignored.
+ */
 static void mark_ended(const struct census *census, const struct fsm_task *task)
 {
     struct row *project = project_of(census->fsm, task->spec);
@@ -303,6 +325,7 @@ static void mark_ended(const struct census *census, const struct fsm_task *task)
         project->ended_at_ms = task->finished_at_ms;
 }
 
+/* Marks the projects that a task needs, including those of a service's revisions. Always returns true. */
 static bool mark_task(const struct fsm_task *task, void *context)
 {
     const struct census *census = context;
@@ -320,7 +343,11 @@ static bool mark_task(const struct fsm_task *task, void *context)
     return true;
 }
 
-/* Of the projects that are not needed, returns the one whose tasks ended first; or NULL. */
+/*
+ * Returns the unneeded project whose tasks ended first, or NULL if all projects are needed. A project is
+ * needed for a while after its upload, while an unfinished task has it, and for `ttl_ms` after the end of a
+ * task that can be restarted.
+ */
 static struct row *find_unneeded(const struct fsm *fsm, int64_t now_ms, uint32_t ttl_ms)
 {
     struct census census = {fsm, now_ms, ttl_ms};
@@ -344,6 +371,10 @@ bool fsm_projects_have_garbage(const struct fsm *fsm, int64_t stamp_ms, uint32_t
     return fsm->projects->unused_pieces || find_unneeded(fsm, stamp_ms, ttl_ms);
 }
 
+/*
+ * Marks the project of an unfinished task as needed. For a service, also marks the project of its last good
+ * revision, and records in each project the newest revision that has it. Always returns true.
+ */
 static bool mark_revisions(const struct fsm_task *task, void *context)
 {
     const struct census *census = context;
@@ -369,7 +400,9 @@ static bool mark_revisions(const struct fsm_task *task, void *context)
     return true;
 }
 
-/* Afterwards, exactly the projects of spare revisions are not needed. */
+/*
+ * Sets `is_needed` for all projects except those that only spare revisions use; see PROJECT_SWEEP_REVISION.
+ */
 static void mark_spare(const struct fsm *fsm, int64_t now_ms)
 {
     for (struct row *project = NULL; (project = next_project(fsm, project));) {
@@ -384,6 +417,9 @@ static void mark_spare(const struct fsm *fsm, int64_t now_ms)
     }
 }
 
+/*
+ * Returns the project of the oldest spare revision, or NULL. Projects that a plain rollback needs come last.
+ */
 static struct row *find_oldest_spare(const struct fsm *fsm, int64_t now_ms)
 {
     struct row *oldest = NULL;
@@ -414,6 +450,7 @@ uint64_t fsm_projects_spare_bytes(const struct fsm *fsm, int64_t stamp_ms, bool 
     return bytes;
 }
 
+/* Removes a project's row and releases its pieces. The rows of the pieces remain until they are swept. */
 static void remove_project(struct fsm *fsm, struct row *project)
 {
     for (size_t i = 0; i < fsm_index_count(project->content); i++) {
@@ -471,6 +508,7 @@ static void dump_next(struct fsm *fsm, struct hive_buffer *out)
         row_encode(row, out);
 }
 
+/* Reads one row of a dump and adds it to the table. Returns NULL, or a text that says what is wrong. */
 static const char *load(struct fsm *fsm, struct bytes_reader *reader)
 {
     struct fsm_bytes name, content;
@@ -489,6 +527,7 @@ static const char *load(struct fsm *fsm, struct bytes_reader *reader)
     return NULL;
 }
 
+/* Counts the users of each piece after a dump is loaded. Returns NULL, or a text that says what is wrong. */
 static const char *load_end(struct fsm *fsm)
 {
     for (struct row *project = NULL; (project = next_project(fsm, project));)

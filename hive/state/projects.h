@@ -21,26 +21,28 @@ enum {
     PROJECT_INDEX_ROW_BYTES = PROJECT_HASH_BYTES + 4,
     PROJECT_PIECES = 10000,
     PROJECT_INDEX_BYTES = PROJECT_INDEX_HEAD_BYTES + PROJECT_PIECES * PROJECT_INDEX_ROW_BYTES,
-    /* Of a piece before and after compression, which can enlarge it a little. */
+    /* The largest size of a piece before and after compression, which can enlarge it a little. */
     PROJECT_PIECE_BYTES = 256 * 1024,
     PROJECT_PACKED_BYTES = PROJECT_PIECE_BYTES + 2048,
 };
 
-/* The longest that a project is kept without a task that has it or can be restarted. */
+/* The longest time that a project is kept without a task that has it or can be restarted. */
 #define PROJECT_UPLOAD_MS (5U * 60 * 1000)
 
-/* From format 6 on, FSM_PROJECTS_SWEEP with this `ttl_ms` frees the project of the oldest spare revision: one
- * that is neither the present nor the last good one of its service, and that no instance has. Those to which
- * a plain rollback would return come last. */
+/*
+ * From format 6 on, FSM_PROJECTS_SWEEP with this `ttl_ms` frees the project of the oldest spare revision. A
+ * revision is spare if it is neither the present nor the last good one of its service, and no instance has
+ * it. Revisions to which a plain rollback would return come last.
+ */
 #define PROJECT_SWEEP_REVISION 0
 
 /* A specification with a project begins with this text and the id, so the state need not parse it. */
 #define FSM_PROJECT_PREFIX "{\"project\":\""
 
-/* The id in a specification; empty: it has none. */
+/* Returns the id of the project that a task's description uses, or no bytes if it uses none. */
 struct fsm_bytes fsm_project_of(struct fsm_bytes spec);
 
-/* The number of pieces in an index, and the hash of one of them. */
+/* Returns the number of pieces that a project's index lists. */
 static inline size_t fsm_index_count(struct fsm_bytes index)
 {
     if (index.size < PROJECT_INDEX_HEAD_BYTES)
@@ -48,6 +50,7 @@ static inline size_t fsm_index_count(struct fsm_bytes index)
     return (index.size - PROJECT_INDEX_HEAD_BYTES) / PROJECT_INDEX_ROW_BYTES;
 }
 
+/* Returns the hash of the piece at position `number` in a project's index. */
 static inline struct fsm_bytes fsm_index_hash(struct fsm_bytes index, size_t number)
 {
     assert(number < fsm_index_count(index));
@@ -55,20 +58,26 @@ static inline struct fsm_bytes fsm_index_hash(struct fsm_bytes index, size_t num
                               PROJECT_HASH_BYTES};
 }
 
-/* The index of a project, and the compressed piece with a hash. Empty: it is not stored. */
+/* Returns the index of the project with this id, or no bytes if the project is not stored. */
 struct fsm_bytes fsm_project_index(const struct fsm *fsm, struct fsm_bytes id);
+/* Returns the compressed piece with this hash, or no bytes if the piece is not stored. */
 struct fsm_bytes fsm_project_piece(const struct fsm *fsm, struct fsm_bytes hash);
 
-/* True if FSM_PROJECTS_SWEEP with this time stamp and `ttl_ms` would free something. Visits all tasks if
- * there are projects. */
+/*
+ * Returns true if FSM_PROJECTS_SWEEP with this time stamp and `ttl_ms` would free something. It visits all
+ * tasks if there are projects.
+ */
 bool fsm_projects_have_garbage(const struct fsm *fsm, int64_t stamp_ms, uint32_t ttl_ms);
 
-/* The bytes that only the projects of spare revisions use. Visits all tasks and indexes. */
+/*
+ * Returns the bytes that only the projects of spare revisions use (see PROJECT_SWEEP_REVISION). Projects that
+ * a plain rollback would need count only if `counts_rollbacks` is true. It visits all tasks and indexes.
+ */
 uint64_t fsm_projects_spare_bytes(const struct fsm *fsm, int64_t stamp_ms, bool counts_rollbacks);
 
 /* An index enlarges fsm_projects_bytes by less than this multiple of its size, plus one row. */
 #define FSM_INDEX_GROWTH 7
-/* The most by which a command enlarges fsm_projects_bytes. */
+/* Returns the largest number of bytes by which applying the command can enlarge fsm_projects_bytes. */
 uint64_t fsm_projects_growth(const struct fsm *fsm, const struct fsm_command *command);
 uint64_t fsm_projects_bytes(const struct fsm *fsm);
 

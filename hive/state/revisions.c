@@ -1,6 +1,11 @@
-/* The descriptions that a service has had. They are one piece of memory in its row, the oldest first, each
- * as: number 4, state 1, changed_index 8, created_at_ms 8 signed, kind, spec, detail. The present one has an
- * empty spec, since the row has that. A service that has only had one may have no bytes at all. */
+/*
+ * The revisions of a service: the descriptions that it has had, kept for rollbacks.
+ *
+ * They are encoded in one block of memory in the service's row, the oldest first. Each has these fields, with
+ * their sizes in bytes: number 4, state 1, changed_index 8, created_at_ms 8 (signed), and the strings kind,
+ * spec and detail. The present revision has an empty spec, since the row has that description. A service that
+ * has had only one revision may have an empty block.
+ */
 #include <assert.h>
 
 #include "state/task_rows.h"
@@ -25,7 +30,7 @@ static struct fsm_revision *find(struct fsm_revisions *revisions, uint32_t numbe
     return NULL;
 }
 
-/* False if the bytes are not valid. */
+/* Decodes the stored revisions of a service into `revisions`. Returns false if the bytes are not valid. */
 static bool decode(const struct fsm_task *service, struct fsm_revisions *revisions)
 {
     struct bytes_reader reader = {.data = (const unsigned char *)service->revisions.data,
@@ -64,7 +69,10 @@ void fsm_revisions_of(const struct fsm_task *service, struct fsm_revisions *revi
                                   .detail = fsm_bytes_of("")};
 }
 
-/* Stores the list, and gives the service the description `present`. Both may point into the service. */
+/*
+ * Encodes `revisions` into the service, and makes `present`, which is one of them, its current revision and
+ * description. The texts of the revisions may point into the service.
+ */
 static void store(struct fsm_task *service, const struct fsm_revisions *revisions,
                   const struct fsm_revision *present)
 {
@@ -91,6 +99,7 @@ static void store(struct fsm_task *service, const struct fsm_revisions *revision
     hive_buffer_finish(&bytes);
 }
 
+/* Returns true if two revisions have the same kind and description. */
 static bool are_alike(const struct fsm_revision *a, const struct fsm_revision *b)
 {
     return fsm_bytes_compare(a->kind, b->kind) == 0 && fsm_bytes_compare(a->spec, b->spec) == 0;
@@ -108,7 +117,10 @@ bool fsm_service_is_restarted(const struct fsm_task *service)
     return false;
 }
 
-/* Drops one that a restart has repeated, so that restarts push out no other descriptions; else the oldest. */
+/*
+ * Drops one revision from a full list, but never the one with the number `good`. It prefers a revision that a
+ * restart has repeated, so that restarts push out no other descriptions. Otherwise it drops the oldest.
+ */
 static void make_room(struct fsm_revisions *revisions, uint32_t good)
 {
     struct fsm_revision *items = revisions->items;
@@ -177,6 +189,7 @@ uint32_t revisions_choose(const struct fsm_task *service, uint32_t wanted)
 
 /* ---- from format 4 to 6 ---- */
 
+/* Applies description_upgrade to every revision of the service. */
 static void upgrade_service(struct fsm_task *service)
 {
     struct fsm_revisions revisions;

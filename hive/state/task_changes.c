@@ -1,8 +1,12 @@
-/* Changes of what a service runs: new revisions, rollbacks, and the steps of the leader. */
+/* Applies the commands that change what a service runs: new revisions, rollbacks, and the leader's steps. */
 #include <inttypes.h>
 
 #include "state/task_rows.h"
 
+/*
+ * Gives the service's present revision the verdict `state` and the reason `detail`, and makes the revision
+ * with the number `next` the present one.
+ */
 static void judge(struct fsm *fsm, struct task_row *service, enum fsm_revision_state state,
                   const char *detail, uint32_t next)
 {
@@ -12,7 +16,10 @@ static void judge(struct fsm *fsm, struct task_row *service, enum fsm_revision_s
     fsm->tasks->unfinished_bytes += task_row_bytes(service);
 }
 
-/* The service has got another revision. After a rollback, instances of that one may still be there. */
+/*
+ * Records that the service has begun to change to another revision, and counts its outdated instances. They
+ * must be counted, since instances of the target of a rollback may still be there.
+ */
 static void begin_change(struct fsm *fsm, struct fsm_task *service, uint32_t rolled_back_from,
                          const char *detail)
 {
@@ -25,6 +32,7 @@ static void begin_change(struct fsm *fsm, struct fsm_task *service, uint32_t rol
         service->outdated += !row->task.is_stopping && row->task.changed_index != service->changed_index;
 }
 
+/* Returns true if an instance of the service's present revision is ready and has had no failures. */
 static bool seems_to_work(const struct fsm *fsm, const struct fsm_task *service)
 {
     for (struct task_row *row = NULL; (row = task_row_next_instance(fsm, service->number, row));)
@@ -55,6 +63,7 @@ void task_row_revise(struct fsm *fsm, uint64_t index, struct task_row *service,
     result->revision = task->revision;
 }
 
+/* Returns the service to revision `goal`, and gives the revision that it leaves the verdict `state`. */
 static void roll_back(struct fsm *fsm, struct task_row *service, enum fsm_revision_state state,
                       const char *detail, uint32_t goal)
 {
@@ -77,7 +86,10 @@ void tasks_rollback(struct fsm *fsm, uint64_t index, const struct fsm_command *c
         roll_back(fsm, row, FSM_REVISION_UNDONE, "", result->revision);
 }
 
-/* False if there is no revision to return to. */
+/*
+ * Marks the service's present revision as failed because `instance` does not stay up, and rolls back to the
+ * last good revision. Returns false if there is no revision to return to.
+ */
 static bool fail_revision(struct fsm *fsm, struct task_row *service, const struct fsm_task *instance)
 {
     char detail[HIVE_ERROR_BYTES];
@@ -103,14 +115,17 @@ bool task_row_move(struct fsm *fsm, struct task_row *row)
     return true;
 }
 
-/* False if the step is not possible. */
+/*
+ * Applies a step of the leader to the instance that the command names: stops it, moves it, or fails its
+ * revision. Returns false if the step is not possible.
+ */
 static bool step_instance(struct fsm *fsm, struct task_row *service, const struct fsm_command *command)
 {
     struct task_row *row = task_row_find(fsm->tasks, command->instance);
 
     if (!row || row->task.service != service->task.number || row->end || row->task.is_stopping)
         return false;
-    if (!command->ready && fsm_task_is_ready(&row->task)) /* it was not when the leader chose it */
+    if (!command->ready && fsm_task_is_ready(&row->task)) /* It was not ready when the leader chose it. */
         return false;
     if (command->step == FSM_STEP_FAIL)
         return fail_revision(fsm, service, &row->task);
@@ -124,7 +139,10 @@ static bool step_instance(struct fsm *fsm, struct task_row *service, const struc
     return true;
 }
 
-/* Other commands can come between the leader's decision and its step, and a step can be proposed twice. */
+/*
+ * Returns true if the service is still as the leader saw it when it chose the step in `command`. Other
+ * commands can come between the leader's decision and its step, and a step can be proposed twice.
+ */
 static bool is_as_observed(const struct fsm *fsm, const struct fsm_task *service,
                            const struct fsm_command *command)
 {

@@ -1,4 +1,4 @@
-/* The rows of tasks in dumps. dump.c describes their fields. */
+/* Writes the rows of tasks to dumps, and loads them again. dump.c describes their fields. */
 #include "hive/memory.h"
 #include "state/task_rows.h"
 
@@ -12,6 +12,7 @@ enum {
     FLAGS_END = 64
 };
 
+/* Appends the fields that format 4 added to a task's row in a dump. */
 static void encode_format_4(const struct fsm_task *task, struct hive_buffer *out)
 {
     unsigned flags = (task->is_unready ? FLAG_UNREADY : 0) | (task->is_unreachable ? FLAG_UNREACHABLE : 0) |
@@ -115,7 +116,10 @@ void tasks_load_counts(struct tasks *tasks, const struct fsm_task_counts *ever)
     tasks->counts.lost = ever->lost;
 }
 
-/* Checks a task by itself. Returns NULL, or what is wrong. */
+/*
+ * Checks that the fields of a loaded task are consistent. `end` is the task's position among the finished
+ * tasks, or 0. Returns NULL, or a text that says what is wrong.
+ */
 static const char *check(const struct fsm *fsm, const struct fsm_task *task, uint64_t end)
 {
     if (task->number < 1 || task->number > fsm->applied_index)
@@ -137,7 +141,7 @@ static const char *check(const struct fsm *fsm, const struct fsm_task *task, uin
     return NULL;
 }
 
-/* Reads the fields that came with format 2. Returns NULL, or what is wrong. */
+/* Reads the fields that format 2 added to a task's row. Returns NULL, or a text that says what is wrong. */
 static const char *load_more(struct bytes_reader *reader, struct fsm_task *task, struct fsm_bytes *kind,
                              struct fsm_bytes *ports)
 {
@@ -187,7 +191,10 @@ static bool load_schedule(struct bytes_reader *reader, struct fsm_schedule *sche
     return !reader->is_short;
 }
 
-/* Like load_more, for format 4. The task may point to `schedule` afterwards. */
+/*
+ * Reads the fields that format 4 added to a task's row. Returns NULL, or a text that says what is wrong. The
+ * task may point to `schedule` afterwards.
+ */
 static const char *load_format_4(struct bytes_reader *reader, struct fsm_task *task,
                                  struct fsm_bytes *drained_from, struct fsm_schedule *schedule)
 {
@@ -218,6 +225,7 @@ static const char *load_format_4(struct bytes_reader *reader, struct fsm_task *t
     return revisions_are_valid(task) ? NULL : "its revisions are not valid";
 }
 
+/* Reads one task of a dump and adds it to the table. Returns NULL, or a text that says what is wrong. */
 static const char *load(struct fsm *fsm, struct bytes_reader *reader)
 {
     struct tasks *tasks = fsm->tasks;
@@ -277,7 +285,10 @@ static const char *load(struct fsm *fsm, struct bytes_reader *reader)
     return NULL;
 }
 
-/* Adds a loaded row to the unfinished ones. Returns NULL, or what is wrong. */
+/*
+ * Adds the loaded row of an unfinished task to the list, the indexes and the counts of such tasks. Returns
+ * NULL, or a text that says what is wrong.
+ */
 static const char *add_unfinished(struct fsm *fsm, struct task_row *row)
 {
     struct tasks *tasks = fsm->tasks;
@@ -305,8 +316,10 @@ static int compare_end(const void *first, const void *second)
     return (a->end > b->end) - (a->end < b->end);
 }
 
-/* Adds all loaded rows of finished tasks to their lists. The last task that has finished is always there.
- * Returns NULL, or what is wrong. */
+/*
+ * Sorts the loaded rows of finished tasks by their end, and adds them to their lists. The task that finished
+ * last must be among them. Returns NULL, or a text that says what is wrong.
+ */
 static const char *add_all_finished(struct tasks *tasks, struct task_row **rows, size_t count)
 {
     qsort(rows, count, sizeof *rows, compare_end);
@@ -321,7 +334,10 @@ static const char *add_all_finished(struct tasks *tasks, struct task_row **rows,
     return NULL;
 }
 
-/* Compares the counts of the head with the rows. Returns NULL, or what is wrong. */
+/*
+ * Checks the counts of finished tasks in the head of the dump against the loaded rows, and sets
+ * `finished_ever` to their sum. Returns NULL, or a text that says what is wrong.
+ */
 static const char *check_counts(struct tasks *tasks)
 {
     struct fsm_task_counts there = {0}, *ever = &tasks->counts;
@@ -339,6 +355,10 @@ static const char *check_counts(struct tasks *tasks)
     return NULL;
 }
 
+/*
+ * Builds the lists and indexes of tasks after a dump is loaded. Returns NULL, or a text that says what is
+ * wrong.
+ */
 static const char *load_end(struct fsm *fsm)
 {
     struct tasks *tasks = fsm->tasks;

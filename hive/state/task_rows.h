@@ -6,19 +6,19 @@
 
 struct task_row {
     RB_ENTRY(task_row) by_number;
-    /* Only while it is assigned or running. */
+    /* The link in `on_drones`, used only while the task is assigned or running. */
     RB_ENTRY(task_row) by_drone;
-    /* Only while it is an unfinished instance. */
+    /* The link in `instances`, used only while the task is an unfinished instance. */
     RB_ENTRY(task_row) by_service;
-    /* Only while it is an unfinished service or schedule. */
+    /* The link in `names`, used only while the task is an unfinished service or schedule. */
     RB_ENTRY(task_row) by_name;
-    /* In one of the three lists. */
+    /* The link in one of the lists `unfinished`, `texts` and `programs`. */
     TAILQ_ENTRY(task_row) link;
-    /* See struct dump. */
+    /* The number of the last dump that has this row or does not need it; see struct dump. */
     uint64_t dump;
-    /* Its position among all tasks that ever finished, from 1; 0: unfinished. */
+    /* The task's position among all tasks that ever finished, from 1, or 0 if it is unfinished. */
     uint64_t end;
-    /* All texts are owned. */
+    /* The task. The row owns all of its texts. */
     struct fsm_task task;
 };
 
@@ -28,11 +28,11 @@ RB_HEAD(instance_tree, task_row);
 RB_HEAD(name_tree, task_row);
 TAILQ_HEAD(task_list, task_row);
 
-/* Ordered by their end. Only the newest are kept. */
+/* A list of finished tasks in the order in which they ended. Only the newest are kept. */
 struct finished_tasks {
     struct task_list rows;
     size_t count;
-    uint64_t bytes; /* sum of row_bytes */
+    uint64_t bytes; /* the sum of task_row_bytes */
 };
 
 struct tasks {
@@ -41,14 +41,17 @@ struct tasks {
     struct drone_tasks on_drones;
     struct instance_tree instances;
     struct name_tree names;
-    /* Ordered by number. */
+    /* The unfinished tasks, ordered by number. */
     struct task_list unfinished;
-    uint64_t unfinished_bytes; /* sum of row_bytes */
-    /* Users without the token can submit texts, which must not make the cluster forget programs. */
+    uint64_t unfinished_bytes; /* the sum of task_row_bytes */
+    /*
+     * The finished tasks, in two lists. Users without the token can submit texts, which must not make the
+     * cluster forget programs.
+     */
     struct finished_tasks texts, programs;
     uint64_t finished_ever;
     struct fsm_task_counts counts;
-    /* The next row of the dump. */
+    /* The next row that the running dump writes. */
     struct task_row *dump_next;
 };
 
@@ -59,72 +62,112 @@ RB_PROTOTYPE(drone_tasks, task_row, by_drone, row_compare_drone)
 
 /* ---- tasks.c ---- */
 
-/* What counts against the limits in bytes: what the client sent, and an estimate of the rest. It is the same
- * on all queens, and changes only with the description of a service. */
+/*
+ * Returns the bytes that a task counts against the limits: what the client sent, and an estimate of the rest.
+ * The result is the same on all queens, and changes only with the description of a service.
+ */
 uint64_t task_row_bytes(const struct task_row *row);
 struct task_row *task_row_find(struct tasks *tasks, uint64_t number);
-/* The first unfinished instance of the service, or the one after `row`; NULL: there is none. */
+/*
+ * Returns the service's unfinished instance after `row`, or the first one if `row` is NULL. Returns NULL
+ * after the last one.
+ */
 struct task_row *task_row_next_instance(const struct fsm *fsm, uint64_t service, struct task_row *row);
-/* The counter for tasks of that state. */
+/* Returns a pointer to the member of `counts` that counts tasks in this state. */
 uint64_t *task_count_of(struct fsm_task_counts *counts, enum fsm_task_state state);
 bool task_state_is_on_drone(enum fsm_task_state state);
+/* Returns a reader over the encoded events of the task. */
 struct bytes_reader task_events_of(const struct fsm_task *task);
-/* The number of events, or -1 if the bytes are none. */
+/* Returns the number of encoded task events in the reader, or -1 if the bytes are not valid events. */
 int task_count_events(struct bytes_reader events);
-/* An instance was added to its service (1), or is finished or stopping (-1). */
+/*
+ * Adds `change` to the instance counts of the service that `row` belongs to, if there is one. `change` is 1
+ * for a new instance, and -1 for an instance that has finished or begun to stop.
+ */
 void task_row_count_instance(struct fsm *fsm, const struct task_row *row, int change);
+/* Appends the row to the list of finished texts or of finished programs, and returns that list. */
 struct finished_tasks *task_row_add_finished(struct tasks *tasks, struct task_row *row);
-/* Adds a task. `origin` is its service, its schedule, the finished task that it repeats, or NULL. */
+/*
+ * Adds the task that `command` describes, with `index` as its number. `origin` is the task's service, its
+ * schedule, the finished task that it repeats, or NULL.
+ */
 void task_row_add(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
                   const struct fsm_task *origin, struct fsm_result *result);
 void task_row_add_instance(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
                            const struct fsm_task *service, struct fsm_result *result);
+/* Marks the task as stopping. A task that is on no drone ends at once. */
 void task_row_stop(struct fsm *fsm, struct task_row *row, int64_t time_ms);
 
 /* ---- task_changes.c ---- */
 
+/*
+ * Adds the description in `command` as a new revision of the service, and begins the change to it. Sets the
+ * result to FSM_FULL if the table of tasks is far above its limit.
+ */
 void task_row_revise(struct fsm *fsm, uint64_t index, struct task_row *service,
                      const struct fsm_command *command, struct fsm_result *result);
-/* False if it is not on a draining drone. */
+/* Marks the task to be moved off its draining drone. Returns false if the task is not on a draining drone. */
 bool task_row_move(struct fsm *fsm, struct task_row *row);
+/* Returns true if the table of tasks has room to replace the row's description by the one in `command`. */
 bool task_row_has_room_for_change(const struct tasks *tasks, const struct task_row *row,
                                   const struct fsm_command *command);
+/* Replaces the kind and the description of a task by those in `command`, without keeping a revision. */
 void task_row_replace_program(struct fsm *fsm, uint64_t index, struct task_row *row,
                               const struct fsm_command *command);
 
 /* ---- task_schedules.c ---- */
 
+/*
+ * Sets the cron expression and the time zone of a schedule. If either changes, due times count from
+ * `time_ms`.
+ */
 void task_schedule_set_times(struct fsm_schedule *schedule, struct fsm_bytes cron, struct fsm_bytes zone,
                              int64_t time_ms);
-/* It waits for a run that a stopped schedule of the same name has left. */
+/*
+ * Allocates the schedule that `command` describes; the caller owns it. If a stopped schedule of the same name
+ * and application has left an unfinished run, the new schedule waits for that run.
+ */
 struct fsm_schedule *task_schedule_create(const struct tasks *tasks, const char *application,
                                           const struct fsm_command *command);
-/* The unfinished run of a schedule, or NULL. */
+/* Returns the unfinished run of the schedule `task`, or NULL if there is none or the task is no schedule. */
 struct task_row *task_schedule_find_run(const struct fsm *fsm, const struct fsm_task *task);
-/* Records the result of a task in its schedule, if it has both. */
+/* Records the success or failure of a finished run in its schedule. Does nothing for other tasks. */
 void task_schedule_take_result(struct fsm *fsm, const struct fsm_task *run);
+/* Adds a run of the schedule as a new task. Sets the result to FSM_CONFLICT if the last run is unfinished. */
 void task_schedule_add_run(struct fsm *fsm, uint64_t index, struct task_row *schedule, int64_t time_ms,
                            struct fsm_result *result);
 
 /* ---- task_dump.c ---- */
 
-/* Called before the row changes or is removed, so that a dump gets the old version. */
+/* Gives a running dump the old version of the row. It must be called before the row changes or is removed. */
 void task_row_save(struct fsm *fsm, struct task_row *row);
 
 /* ---- names.c ---- */
 
-/* The first unfinished service or schedule of this name, or the one after `row`; NULL: there is none. */
+/*
+ * Returns the unfinished service or schedule of this name after `row`, or the first one if `row` is NULL.
+ * Returns NULL after the last one.
+ */
 struct task_row *task_row_next_named(struct tasks *tasks, const char *name, struct task_row *row);
-/* Services and schedules share a name only if they belong to different applications. */
+/*
+ * Returns true if an unfinished service or schedule keeps a new one in `application` from having this name.
+ * Two of them can share a name only if each belongs to an application, and the applications differ.
+ */
 bool names_is_taken(const struct fsm *fsm, struct fsm_bytes application, struct fsm_bytes name);
 
 /* ---- description.c ---- */
 
-/* Empty: none. */
+/*
+ * Returns the application that a description names in its variable HIVE_APPLICATION, or no bytes if it names
+ * none.
+ */
 struct fsm_bytes description_application(struct fsm_bytes spec);
 bool description_has_data(struct fsm_bytes spec);
-/* Before format 5, drones replaced no ports in variables. True if the description needs another form to keep
- * that meaning, which is then in `upgraded`. */
+/*
+ * Converts a description from before format 5, when drones did not replace "$PORT_" in variables, so that it
+ * keeps that meaning. Returns true if it has appended the new form to `upgraded`, and false if the
+ * description stays as it is.
+ */
 bool description_upgrade(struct fsm_bytes spec, struct hive_buffer *upgraded);
 
 /* ---- revisions.c ---- */
