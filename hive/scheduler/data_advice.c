@@ -1,4 +1,7 @@
-/* The simulator of services follows the commands in these texts (tests/sim/services/advice.c). */
+/*
+ * Writes the warnings and the advice about data; see state/data.c for the terms. The simulator of services
+ * follows the commands in these texts (tests/sim/services/advice.c).
+ */
 #include "scheduler/data_advice.h"
 
 #include "base/drone_label.h"
@@ -30,7 +33,11 @@ bool data_describe_loss(const struct scheduler *scheduler, char *text, size_t by
     return false;
 }
 
-/* A copy without an identity may be on its way in, and an abandoned one was left on purpose. */
+/*
+ * Returns true if the copy is a stray: a copy that is not the current one, but could be mistaken for it. A
+ * copy without an identity does not count, as it may still be arriving. An abandoned copy does not count
+ * either, as it was left on purpose.
+ */
 static bool is_stray(const struct scheduler *scheduler, const struct live_drone *drone,
                      const struct data_copy *copy)
 {
@@ -47,6 +54,7 @@ static struct data_words words_for_copy(const struct fsm *fsm, const struct data
     return data_condition_words(data_condition_name(condition), copy->used_at_ms);
 }
 
+/* Appends "a copy of DATA on DRONE is CONDITION" to `text`. */
 static void append_stray(const struct fsm *fsm, const struct live_drone *drone, const struct data_copy *copy,
                          struct hive_buffer *text)
 {
@@ -74,7 +82,7 @@ bool data_describe_stray(const struct scheduler *scheduler, char *text, size_t b
     return false;
 }
 
-/* True if a drone reports the current copy, and that descends from this one. */
+/* Returns true if a drone reports the current copy of the same data, and that copy descends from `copy`. */
 static bool is_superseded(const struct scheduler *scheduler, const struct data_copy *copy)
 {
     const struct fsm_data_owner owner = data_owner_of_copy(copy);
@@ -113,11 +121,13 @@ bool data_advise_stray(const struct scheduler *scheduler, const struct live_dron
     return true;
 }
 
+/* Returns the name for people of the drone that had the data last. */
 static const char *home_of(const struct fsm *fsm, const struct fsm_data *data)
 {
     return drone_label(data->drone_name, fsm_drone_hostname(fsm, data->drone), data->drone);
 }
 
+/* Appends to `text` the reason why a task cannot start on the data at `place`. */
 static void append_obstacle(const struct fsm *fsm, const struct data_place *place, struct hive_buffer *text)
 {
     if (!place->data && !place->other)
@@ -141,6 +151,9 @@ static void append_obstacle(const struct fsm *fsm, const struct data_place *plac
                            words_for(place->condition).text);
 }
 
+/*
+ * Appends the command with which the owner called `label` takes the files of `other` away from their owner.
+ */
 static void append_takeover(const struct fsm *fsm, const char *label, const struct fsm_data *other,
                             struct hive_buffer *text)
 {
@@ -148,6 +161,7 @@ static void append_takeover(const struct fsm *fsm, const char *label, const stru
                        home_of(fsm, other), other->directory, other->owner.application, other->owner.name);
 }
 
+/* Appends why an heir called `label` waits for a copy of the original, and the commands that end the wait. */
 static void advise_heir(const struct fsm *fsm, const char *label, const struct data_place *place,
                         const char *copy_failure, struct hive_buffer *text)
 {
@@ -166,6 +180,10 @@ static void advise_heir(const struct fsm *fsm, const char *label, const struct d
     hive_buffer_format(text, ", and 'hive data abandon %s' starts it empty", label);
 }
 
+/*
+ * Appends why the returning owner of an original waits, and the commands that choose between the original and
+ * its heir's copy.
+ */
 static void advise_choice(const struct fsm *fsm, const char *label, const struct data_place *place,
                           const char *copy_failure, struct hive_buffer *text)
 {
@@ -184,6 +202,7 @@ static void advise_choice(const struct fsm *fsm, const char *label, const struct
                            home_of(fsm, place->data), place->data->directory);
 }
 
+/* Appends why the owner called `label` cannot start on its own data, and the commands that let it start. */
 static void advise_owner(const struct fsm *fsm, const char *label, const struct data_place *place,
                          struct hive_buffer *text)
 {
@@ -219,7 +238,7 @@ void data_advise_waiting(const struct fsm *fsm, const struct fsm_data_owner *own
     struct hive_buffer line = {0};
     fsm_data_label(fsm, owner, label);
     if (fsm_data_resolve(fsm, fsm_bytes_of(label), &(struct fsm_data_owner){.name = ""}) > 1)
-        fsm_data_key(fsm, owner, label); /* another application waits for its first data, too */
+        fsm_data_key(fsm, owner, label); /* Another application also waits for its first data. */
     if (place->is_undecided)
         hive_buffer_append_text(&line, "a drone has not reported which data it has");
     else if (place->orphan)

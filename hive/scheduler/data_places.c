@@ -1,6 +1,11 @@
-/* A task starts only on a copy that has its owner and is not older than the state knows. A directory without
- * an identity is trusted only on the drone that had it last. New data begins only if no drone reports a copy
- * that could be this owner's, and after a restore only once a user has confirmed that the drones are back. */
+/*
+ * Decides where a task with data may start; see state/data.c for the overview and the terms.
+ *
+ * A task starts only on a copy that is marked with its owner and is not older than the generation in the
+ * state. A directory without an identity is trusted only on the drone that had it last. New data begins only
+ * if no drone reports a copy that could be this owner's, and after a restore only once a user has confirmed
+ * that the drones are back.
+ */
 #include "scheduler/data_places.h"
 
 _Static_assert(DATA_COPY_NAME_BYTES == FSM_DATA_NAME_BYTES, "a copy can have every owner");
@@ -15,6 +20,7 @@ struct fsm_data_owner data_owner_of_copy(const struct data_copy *copy)
     return owner;
 }
 
+/* Returns true if the copy has the owner's name, and either has the owner's application or is not marked. */
 static bool may_belong_to(const struct data_copy *copy, const struct fsm_data_owner *owner)
 {
     return strcmp(copy->name, owner->name) == 0 &&
@@ -26,8 +32,11 @@ static bool is_home(const struct fsm_data *data, const struct live_drone *drone)
     return fsm_data_is_home(data, drone->offer.store, drone->address, drone->name);
 }
 
-/* The first answer counts: whether there is a copy, whose it is, how old, and only then whether it is whole.
- * A user's adoption overrides all but the first. */
+/*
+ * Returns the condition of the drone's copy of the data. The first test that fails decides: whether there is
+ * a copy, whose it is, how old it is, and only then whether it is whole. A user's adoption overrides all
+ * tests but the first.
+ */
 enum data_condition data_condition_on(const struct fsm_data *data, const struct live_drone *drone)
 {
     const struct data_copy *copy = data_copies_find(&drone->copies.list, data->directory);
@@ -66,7 +75,7 @@ enum data_condition data_condition_of_copy(const struct fsm *fsm, const struct d
         return fsm_data_was_given_up(fsm, &owner) ? DATA_ABANDONED : DATA_UNCLAIMED;
     if (copy->generation > data->issued)
         return DATA_NEWER;
-    if (copy->generation < data->created_index) /* the present data does not descend from it */
+    if (copy->generation < data->created_index) /* The present data does not descend from the copy. */
         return DATA_UNCLAIMED;
     if (copy->generation < data->unseen_below)
         return DATA_REPLACED;
@@ -101,7 +110,10 @@ bool data_is_usable_on(const struct fsm_data *data, const struct live_drone *dro
 
 enum { RANK_USABLE = 2 };
 
-/* How well the drone serves as the place of the data; 0: not at all. */
+/*
+ * Returns how well the drone serves as the place of the data. A usable copy counts most, and having had the
+ * data last breaks a tie. Returns 0 if the drone is suspect, or has neither quality.
+ */
 static int rank(const struct fsm_data *data, const struct live_drone *drone)
 {
     bool had_it = strcmp(data->drone, drone->address) == 0 || strcmp(data->drone_name, drone->name) == 0;
@@ -124,6 +136,10 @@ const struct live_drone *data_place_drone(const struct scheduler *scheduler, con
     return best_rank ? best : NULL;
 }
 
+/*
+ * Looks through the drone's copies that may belong to the owner, and records in `place` the highest
+ * generation and the newest copy other than the current one.
+ */
 static void find_others(const struct fsm *fsm, const struct fsm_data_owner *owner,
                         const struct live_drone *drone, struct data_place *place)
 {
@@ -143,7 +159,10 @@ static void find_others(const struct fsm *fsm, const struct fsm_data_owner *owne
     }
 }
 
-/* The heir's copy becomes current, so its source must be that already. */
+/*
+ * Returns the drone that can copy the original `orphan` for an heir, or NULL. The heir's copy becomes
+ * current, so it is made only from a copy on which a task could start.
+ */
 static const struct live_drone *find_giver(const struct scheduler *scheduler, const struct fsm_data *orphan)
 {
     const struct data_place place = data_place_find(scheduler, &orphan->owner);
@@ -152,6 +171,10 @@ static const struct live_drone *find_giver(const struct scheduler *scheduler, co
     return data_copies_find(&place.drone->copies.list, orphan->directory) ? place.drone : NULL;
 }
 
+/*
+ * Fills in `place` for an owner without data: whether it may start empty, or which original it gets a copy
+ * of.
+ */
 static void judge_new(const struct scheduler *scheduler, const struct fsm_data_owner *owner,
                       struct data_place *place)
 {
@@ -159,7 +182,7 @@ static void judge_new(const struct scheduler *scheduler, const struct fsm_data_o
     const struct fsm_inheritance inheritance = fsm_data_inheritance(fsm, owner);
     if (place->other && !place->other->generation && !place->other->flaw &&
         fsm_data_knows_name(fsm, owner->name))
-        place->other = NULL; /* it is left from a transfer for another application */
+        place->other = NULL; /* The copy is left from a transfer for another application. */
     bool has_no_own = fsm_data_was_given_up(fsm, owner) || (!place->other && fsm_data_is_complete(fsm));
     bool is_free = has_no_own && !place->is_undecided;
     place->orphan = inheritance.data;
@@ -174,9 +197,12 @@ static bool has_usable_copy(const struct live_drone *drone, const struct fsm_dat
     return data_is_usable_on(data, drone) && data_copies_find(&drone->copies.list, data->directory);
 }
 
-/* Sets the heir that keeps a returning owner from starting, if there is one. The owner also waits while the
- * heir's copy on the same drone is being deleted. Its start then comes after that deletion, so that the heir
- * gets a new copy next time, instead of starting empty: see is_declined in state/data_heirs.c. */
+/*
+ * Records in `place` the heir that keeps a returning owner from starting, if there is one. The owner also
+ * waits while the heir's copy on the same drone is being deleted. Its start then comes after that deletion,
+ * so that the heir gets a new copy next time, instead of starting empty: see is_declined in
+ * state/data_heirs.c.
+ */
 static void judge_heir(const struct scheduler *scheduler, struct data_place *place)
 {
     const struct fsm_data *heir = fsm_data_heir(scheduler->fsm, place->data);
@@ -193,6 +219,9 @@ static void judge_heir(const struct scheduler *scheduler, struct data_place *pla
                          !fsm_data_is_in_use(scheduler->fsm, heir);
 }
 
+/*
+ * Fills in `place` for an owner that has data: the condition of its copy, and whether a task may start on it.
+ */
 static void judge_existing(const struct scheduler *scheduler, struct data_place *place)
 {
     const struct fsm *fsm = scheduler->fsm;

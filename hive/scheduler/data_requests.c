@@ -1,6 +1,9 @@
-/* The leader's requests about data: for a drone's list of copies, to mark a copy with a new generation, to
- * clone one for an heir or compare it with the heir's, and to delete one. Each drone has one of them at a
- * time, so an older list never replaces the result of a change. */
+/*
+ * The leader's requests to drones about data; see state/data.c for the terms. They list a drone's copies,
+ * mark a copy with a new generation, clone a copy for an heir, compare a copy with the heir's, or delete a
+ * copy. Each drone has only one such request at a time, so an older list never replaces the result of a
+ * change.
+ */
 #include <assert.h>
 #include <inttypes.h>
 
@@ -10,7 +13,7 @@
 #include "scheduler/control.h"
 #include "scheduler/data_places.h"
 
-/* How long a start waits before it checks again whether it is its turn. */
+/* How long a start waits before it checks again whether the drone is free for its request. */
 #define TURN_PAUSE_MS 10
 
 static void send_to(struct live_drone *drone, struct pending_request *request, const char *method,
@@ -21,7 +24,10 @@ static void send_to(struct live_drone *drone, struct pending_request *request, c
     control_send_request(request, drone->name, method, path, body, done);
 }
 
-/* The drone, or NULL if it was removed or this queen has begun to lead again since the request. */
+/*
+ * Records that a drone has answered `request`, so that it can get its next request about data, and returns
+ * the drone. Returns NULL if the drone was removed, or this queen has begun to lead again since the request.
+ */
 static struct live_drone *end_turn(const struct pending_request *request)
 {
     struct live_drone *drone = drone_health_find(&request->controller->drone_health, request->address);
@@ -36,6 +42,7 @@ static struct live_drone *end_turn(const struct pending_request *request)
 static void request_page(struct controller *controller, struct live_drone *drone);
 static void tend(struct controller *controller, struct live_drone *drone);
 
+/* Replaces the known list of a drone's copies by the one that has just arrived, and wakes the controller. */
 static void take_list(struct controller *controller, struct drone_copies *copies)
 {
     free(copies->list.items);
@@ -46,10 +53,14 @@ static void take_list(struct controller *controller, struct drone_copies *copies
     control_run_by(controller, hive_clock_monotonic_ms());
 }
 
-/* False if the page does not continue the list. */
+/*
+ * Appends a page of a drone's copies to `list`. Returns false if the page does not continue the list in
+ * order, or makes the list too long.
+ */
 static bool add_page(struct data_copies *list, const struct data_copies *page)
 {
-    if (!list->count) /* if it changes before the last page, the next heartbeat differs from this */
+    /* If the list changes before its last page, the digest in the next heartbeat differs from this one. */
+    if (!list->count)
         memcpy(list->digest, page->digest, sizeof list->digest);
     for (size_t i = 0; i < page->count; i++) {
         if (list->count && strcmp(page->items[i].directory, list->items[list->count - 1].directory) <= 0)
@@ -122,7 +133,10 @@ static void on_marked(struct hive_http_response *response, void *context)
     }
 }
 
-/* True if the issued generation is meant for this drone's copy, and would not set it back. */
+/*
+ * Returns true if the drone's copy may be marked with the issued generation: the generation is meant for this
+ * drone, and the copy is usable and has no higher generation.
+ */
 static bool can_mark(const struct fsm_data *data, const struct live_drone *drone)
 {
     const struct data_copy *copy = data_copies_find(&drone->copies.list, data->directory);
@@ -130,6 +144,7 @@ static bool can_mark(const struct fsm_data *data, const struct live_drone *drone
            (!copy || copy->generation <= data->issued);
 }
 
+/* Sends `mark`, a request to mark, clone or compare a copy, to the drone. `done` gets the answer. */
 static void post_mark(struct pending_request *request, struct live_drone *drone, struct data_mark *mark,
                       hive_http_done *done)
 {
@@ -145,6 +160,7 @@ static void post_mark(struct pending_request *request, struct live_drone *drone,
     hive_buffer_finish(&body);
 }
 
+/* Requests that the drone marks its copy of the data with the owner and the issued generation. */
 static void send_mark(struct pending_request *request, const struct fsm_data *data, struct live_drone *drone)
 {
     struct controller *controller = request->controller;
@@ -165,8 +181,11 @@ static void send_mark(struct pending_request *request, const struct fsm_data *da
     post_mark(request, drone, &mark, on_marked);
 }
 
-/* New data for a drone that could not mark it then. The order creates its directory, also if the drone has
- * been upgraded since, and the mark follows. */
+/*
+ * Returns true if the order that starts the task must itself create the data's directory. That is the case
+ * for new data that was assigned to a drone that could not mark data then. It holds even if the drone has
+ * been upgraded since; the mark then follows later.
+ */
 static bool is_created_by_order(const struct fsm_data *data, const struct fsm_task *task,
                                 const struct live_drone *drone)
 {
@@ -203,8 +222,11 @@ static void on_dismissed(struct hive_http_response *response, void *context)
     control_finish_request(context);
 }
 
-/* Sends the next mark for which no start waits. Data of format 4 and adopted data get their identity. A copy
- * that was knowingly replaced is marked as that, since the state knows it only until the next restore. */
+/*
+ * Sends the drone the next mark for which no start waits. Such marks give data of format 4 and adopted data
+ * their identity. They also mark a copy as dismissed if a user has knowingly replaced it, since the state
+ * knows that only until the next restore.
+ */
 static void mark_next(struct controller *controller, const struct fsm *fsm, struct live_drone *drone)
 {
     for (size_t i = 0; i < drone->copies.list.count && !drone->copies.request; i++) {
@@ -227,7 +249,10 @@ static void mark_next(struct controller *controller, const struct fsm *fsm, stru
 
 /* ---- heirs ---- */
 
-/* The same for every leader, and another one once the source has been used again. */
+/*
+ * Writes the name of the directory for the heir's copy of `source` to `directory`. Every leader computes the
+ * same name, and the name changes once the source has been used again.
+ */
 static void name_clone(const struct fsm_data *source, const char *heir,
                        char directory[DATA_COPY_DIRECTORY_BYTES])
 {
@@ -236,6 +261,10 @@ static void name_clone(const struct fsm_data *source, const char *heir,
              bytes_hash(hash, heir, strlen(heir)) >> 24);
 }
 
+/*
+ * Proposes that the clone which the drone has finished becomes the heir's data. If the original has changed
+ * since the request, the step is repeated instead.
+ */
 static void propose_inheritance(struct pending_request *request, const struct live_drone *drone)
 {
     char directory[DATA_COPY_DIRECTORY_BYTES] = "";
@@ -260,8 +289,10 @@ static void propose_inheritance(struct pending_request *request, const struct li
                                                    .generation = place.generation});
 }
 
-/* Deletes the copy that an heir has not changed, unless the heir has started again since the comparison. The
- * original has the same files, and its owner can then start without a question. */
+/*
+ * Proposes to delete the copy that an heir has not changed, unless the heir has started again since the
+ * comparison. The original has the same files, and its owner can then start without a question.
+ */
 static void propose_deletion(struct pending_request *request)
 {
     char key[FSM_FULL_NAME_BYTES];
@@ -277,7 +308,7 @@ static void propose_deletion(struct pending_request *request)
     control_propose(request, &(struct fsm_command){.type = FSM_DATA_DELETE, .key = fsm_bytes_of(key)});
 }
 
-/* Takes the answer to a request to copy or compare. The drone answers 503 while it works. */
+/* Handles a drone's answer to a request to clone or compare a copy. The drone answers 503 while it works. */
 static void on_cloned(struct hive_http_response *response, void *context)
 {
     struct pending_request *request = context;
@@ -345,7 +376,10 @@ static void on_deleted(struct hive_http_response *response, void *context)
         control_finish_request(request); /* the next heartbeat repeats it */
 }
 
-/* Only the current copy is deleted, on the drone that had it last. Anything else in its place stays. */
+/*
+ * Requests that the drone deletes the next data that is to be deleted and that the drone had last. Only the
+ * current copy is deleted. If anything else is in its place, that stays, and the deletion is only recorded.
+ */
 static void delete_next(struct controller *controller, const struct fsm *fsm, struct live_drone *drone)
 {
     const struct fsm_data *data = fsm_data_next_deleting(fsm, NULL);
@@ -369,7 +403,10 @@ static void delete_next(struct controller *controller, const struct fsm *fsm, st
     hive_buffer_finish(&path);
 }
 
-/* Makes the next change that no task waits for. At most one follows each heartbeat, as it may fail again. */
+/*
+ * Sends the drone the next deletion or mark for which no task waits. At most one such request follows each
+ * heartbeat, as it may fail again.
+ */
 static void tend(struct controller *controller, struct live_drone *drone)
 {
     const struct fsm *fsm = queen_state(controller->config.queen);

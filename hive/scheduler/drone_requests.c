@@ -6,6 +6,7 @@
 #include "hive/signature.h"
 #include "scheduler/control.h"
 
+/* Returns the HTTP client that serves the drone at this address, and creates the client at its first use. */
 static struct hive_http_client *client_of(struct controller *controller, const char *address)
 {
     unsigned hash = 0;
@@ -27,8 +28,11 @@ void control_close_clients(struct controller *controller)
     }
 }
 
-/* While the cluster's token is being changed, a drone has the key of either token. The next request, which
- * follows soon, is signed with the other one. */
+/*
+ * Passes a drone's response on to the request's callback. After a 401, it switches the drone to the key of
+ * the other token for the next request, since a drone has the key of either token while the cluster's token
+ * is being changed.
+ */
 static void on_answered(struct hive_http_response *response, void *context)
 {
     const struct pending_request *request = context;
@@ -75,7 +79,10 @@ void control_send_request(struct pending_request *request, const char *name, con
     free(url);
 }
 
-/* Appends "http=80" to the list, unless the drone has sent what no drone of ours sends. */
+/*
+ * Appends a port that a drone has reported to the report's list, in the form "http=80". A port with an
+ * invalid name or number, or one that does not fit, is ignored.
+ */
 static void add_port(struct drone_report *report, const cJSON *port)
 {
     static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_";

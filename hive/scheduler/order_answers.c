@@ -1,5 +1,7 @@
-/* A drone's answer to an order about a task: it is read as a report, order_outcome decides what that means,
- * and control_take_answer acts on it. */
+/*
+ * Handles a drone's answer to an order about a task. The answer is read as a report, order_outcome decides
+ * what the report means, and control_take_answer acts on that.
+ */
 #include "hive/clock.h"
 #include "hive/log.h"
 #include "scheduler/control.h"
@@ -12,6 +14,10 @@ static void set_end(struct drone_report *report, enum fsm_task_state state, cons
     snprintf(report->detail, sizeof report->detail, "%s", detail);
 }
 
+/*
+ * Fills in `report` from a drone's answer. A task that the drone rejects, has forgotten, or has stopped
+ * without an order is reported as failed or lost.
+ */
 static void read_answer(const struct pending_request *order, const struct hive_http_response *response,
                         struct drone_report *report)
 {
@@ -26,6 +32,10 @@ static void read_answer(const struct pending_request *order, const struct hive_h
         set_end(report, FSM_TASK_LOST, "its drone has lost its data");
 }
 
+/*
+ * Returns true if the report newly shows that the program has started without being ready, or that the drone
+ * has restarted it.
+ */
 static bool has_progress(const struct pending_request *order, const struct drone_report *report)
 {
     if (!order->is_program || order->is_stop)
@@ -54,6 +64,7 @@ enum order_outcome order_outcome(const struct pending_request *order, int status
 
 /* ---- acting: each function below ends the request, or passes it on ---- */
 
+/* Proposes the state in `report` as the new state of the request's task. */
 static void record(struct pending_request *request, const struct drone_report *report)
 {
     struct fsm_command command = {
@@ -70,6 +81,7 @@ static void record(struct pending_request *request, const struct drone_report *r
     control_propose(request, &command);
 }
 
+/* Proposes FSM_TASK_PROGRESS with the readiness, restarts and ports in `report`. */
 static void record_progress(struct pending_request *request, const struct drone_report *report)
 {
     struct fsm_command command = {
@@ -114,7 +126,10 @@ static void refuse(struct pending_request *request, const struct hive_http_respo
     control_take_refusal(request, response->status, *report->detail ? report->detail : problem.detail);
 }
 
-/* Health is not replicated: only the leader keeps it. */
+/*
+ * Records the health of a task whose state has not changed, and schedules the next query about the task.
+ * Health is not replicated: only the leader keeps it.
+ */
 static void take_health(struct pending_request *request, const struct drone_report *report)
 {
     struct controller *controller = request->controller;
@@ -129,6 +144,10 @@ static void take_health(struct pending_request *request, const struct drone_repo
     control_repeat_after(request, scheduler_pause(scheduler, request->task, request->longest_pause_ms));
 }
 
+/*
+ * Handles an order that got no answer, and has it repeated. If the first order never left this queen, records
+ * that the drone cannot have the task.
+ */
 static void take_silence(struct pending_request *request, const struct hive_http_response *response,
                          struct live_drone *drone)
 {
@@ -137,7 +156,7 @@ static void take_silence(struct pending_request *request, const struct hive_http
         drone->unanswered_task = request->task;
     if (request->is_first_order && !response->was_sent) {
         scheduler_set_unsent(&controller->scheduler, request->task, true);
-        if (drone && response->error_number == -ECONNREFUSED) /* it has stopped */
+        if (drone && response->error_number == -ECONNREFUSED) /* The drone has stopped. */
             drone_health_suspect(&controller->drone_health, drone, hive_clock_monotonic_ms());
     }
     control_repeat_after(request, RETRY_MS);

@@ -5,7 +5,10 @@
 #include "hive/signature.h"
 #include "scheduler/control.h"
 
-/* Begins an order: drones refuse those of a queen that no longer leads. */
+/*
+ * Appends the start of an order's JSON object to `body`: the attempt, the cluster and the term. The term lets
+ * drones refuse the orders of a queen that no longer leads.
+ */
 static void begin_order(const struct controller *controller, uint32_t attempt, struct hive_buffer *body)
 {
     hive_buffer_format(body, "{\"attempt\":%" PRIu32 ",\"cluster\":\"%016" PRIx64 "\",\"term\":%" PRIu64,
@@ -25,8 +28,10 @@ void control_send_stop(struct pending_request *request, const char *drone, uint6
     hive_buffer_finish(&body);
 }
 
-/* Only the drone can read the program and its environment: somebody else may listen at the address of one
- * that has died. */
+/*
+ * Appends the task's description to an order, encrypted with the drone's key. Only the drone may read the
+ * program and its environment, and somebody else may listen at the address of a drone that has died.
+ */
 static void append_program(struct pending_request *request, const struct fsm_task *task, const char *drone,
                            struct hive_buffer *body)
 {
@@ -40,12 +45,15 @@ static void append_program(struct pending_request *request, const struct fsm_tas
     hive_buffer_finish(&program);
 }
 
-/* What the drone may do by itself. Older drones ignore it. */
+/*
+ * Appends the members of an order that say how the drone runs the task: how long it keeps the program without
+ * a leader, whether it restarts the program, and which data the program gets. Older drones ignore them.
+ */
 static void append_terms(struct controller *controller, const struct fsm_task *task, struct hive_buffer *body)
 {
     const struct scheduler_item *item = scheduler_find(&controller->scheduler, task->number);
     int64_t patience_ms = scheduler_patience_ms(&controller->scheduler, item);
-    /* Without its drone, a program cannot find out whether it was replaced. */
+    /* A drone that is cut off cannot find out whether its program was replaced. */
     int64_t keep_ms = patience_ms == INT64_MAX ? 0 : controller_lost_ms(controller) + patience_ms;
     const struct fsm_data *data = fsm_data_of(controller->scheduler.fsm, task);
     hive_buffer_format(body, "\"protocol\":%d,", POLICY_PROTOCOL);

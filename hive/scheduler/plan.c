@@ -1,7 +1,13 @@
-/* An instance is unwanted if it is outdated, on a draining drone, or crowded. With start-first, it gets a
- * spare. Once the spare is up, the service has one instance too many, and loses the one that it needs least,
- * just as after scaling down. With stop-first, or without room, the unwanted one is stopped; then the service
- * has one too few, just as after scaling up. Only one working instance is replaced at a time. */
+/*
+ * The rule that chooses the next step of a service; see plan.h.
+ *
+ * An instance is unwanted if it is outdated or on a draining drone. It is crowded if it shares its drone with
+ * another instance while some drone has none. With start-first, such an instance gets a spare: an extra
+ * instance that will replace it. Once the spare is up, the service has one instance too many, and loses the
+ * one that it needs least, just as after scaling down. With stop-first, or without room, an unwanted instance
+ * is stopped first. Then the service has one too few, just as after scaling up. Only one working instance is
+ * replaced at a time.
+ */
 #include "scheduler/plan.h"
 
 #include <assert.h>
@@ -14,6 +20,7 @@ static bool is_unwanted(const struct plan_service *service, const struct plan_in
     return instance->is_outdated || instance->is_draining;
 }
 
+/* Returns true if the service should rather lose instance `a` than instance `b`. */
 static bool is_needed_less(const struct plan_service *service, const struct plan_instance *a,
                            const struct plan_instance *b)
 {
@@ -28,7 +35,10 @@ static bool is_needed_less(const struct plan_service *service, const struct plan
     return a->number > b->number;
 }
 
-/* The instance that is needed least among those that pass the filter (NULL: all), and are not stopping. */
+/*
+ * Returns the instance that the service needs least among those that pass the filter, or NULL if there is
+ * none. `except` and instances that are stopping are left out. A NULL filter passes all instances.
+ */
 static const struct plan_instance *least(const struct plan_service *service, filter *passes,
                                          const struct plan_instance *except)
 {
@@ -48,6 +58,7 @@ static bool is_outdated(const struct plan_service *service, const struct plan_in
     return instance->is_outdated;
 }
 
+/* Returns true if the instance is on a drone that is drained by force, and is not down already. */
 static bool is_forced(const struct plan_service *service, const struct plan_instance *instance)
 {
     (void)service;
@@ -59,28 +70,36 @@ static bool is_crowded(const struct plan_service *service, const struct plan_ins
     return service->has_empty_drone && instance->neighbours;
 }
 
+/* Returns true if the instance has the present revision and keeps failing. */
 static bool is_broken(const struct plan_service *service, const struct plan_instance *instance)
 {
     return instance->is_broken && !is_outdated(service, instance);
 }
 
+/* Returns true if the instance is wanted, but is not up yet. */
 static bool is_newcomer(const struct plan_service *service, const struct plan_instance *instance)
 {
     return instance->health < PLAN_UP && !is_unwanted(service, instance);
 }
 
+/*
+ * Returns true if some drone has room for a replacement, and the instance is not tied to its drone by data.
+ */
 static bool has_room_elsewhere(const struct plan_service *service, const struct plan_instance *instance)
 {
     return service->has_room && !(service->has_data && instance->slot);
 }
 
-/* True if its replacement would find a drone. */
+/* Returns true if the instance is unwanted and its replacement would find a drone. */
 static bool is_replaceable(const struct plan_service *service, const struct plan_instance *instance)
 {
     return is_unwanted(service, instance) && (has_room_elsewhere(service, instance) || instance->frees_room);
 }
 
-/* True if nothing is lost by stopping it. */
+/*
+ * Returns true if stopping the instance loses nothing: its slot of data is beyond the wanted number, or it is
+ * outdated and does not work.
+ */
 static bool is_useless(const struct plan_service *service, const struct plan_instance *instance)
 {
     if (service->has_data && instance->slot > service->replicas)
@@ -89,8 +108,11 @@ static bool is_useless(const struct plan_service *service, const struct plan_ins
                                                                        is_replaceable(service, instance)));
 }
 
-/* True if no other one is replaced until it is up. To wait for one that only lacks room would halt an update
- * for ever. But instances with data may depend on a majority of them. */
+/*
+ * Returns true if no other instance may be replaced until this one is up. An instance that only lacks room is
+ * not awaited, since that would halt an update for ever. Instances with data are awaited even then, as they
+ * may depend on a majority of them.
+ */
 static bool is_awaited(const struct plan_service *service, const struct plan_instance *instance)
 {
     if (instance->health == PLAN_DOWN || (service->has_data && instance->health < PLAN_READY))
@@ -98,6 +120,9 @@ static bool is_awaited(const struct plan_service *service, const struct plan_ins
     return is_newcomer(service, instance) && (instance->health != PLAN_HOMELESS || instance->has_failed);
 }
 
+/*
+ * Returns true if `spare` is starting or ready, has not failed, and replaces an instance that shares a drone.
+ */
 static bool relieves_crowd(const struct plan_service *service, const struct plan_instance *spare)
 {
     if (!spare->replaces || spare->has_failed ||
@@ -109,7 +134,7 @@ static bool relieves_crowd(const struct plan_service *service, const struct plan
     return false;
 }
 
-/* The newcomer that may exist beyond the wanted number, or NULL. */
+/* Returns the spare, which is the one new instance that may exist beyond the wanted number, or NULL. */
 static const struct plan_instance *find_spare(const struct plan_service *service)
 {
     const struct plan_instance *spare = NULL;
@@ -129,6 +154,7 @@ static struct plan take(enum fsm_step step, const struct plan_instance *instance
     return (struct plan){.step = step, .instance = instance, .count = 1};
 }
 
+/* Returns a plan without a step that waits for `instance`, which may be NULL. */
 static struct plan await(const struct plan_instance *instance)
 {
     static const enum plan_obstacle obstacles[PLAN_UP + 1] = {
@@ -137,6 +163,7 @@ static struct plan await(const struct plan_instance *instance)
                          .obstacle = instance ? obstacles[instance->health] : PLAN_NO_OBSTACLE};
 }
 
+/* Returns a plan that starts the missing instances, or with data, one instance in the lowest free slot. */
 static struct plan start(const struct plan_service *service, uint32_t missing)
 {
     if (!service->has_data)
@@ -170,7 +197,10 @@ static struct census take_census(const struct plan_service *service)
     return census;
 }
 
-/* The number of instances is right: begins the next replacement. */
+/*
+ * Returns the next step in replacing an unwanted or crowded instance, or the instance that the replacement
+ * waits for. It is called when the number of instances is right.
+ */
 static struct plan replace(const struct plan_service *service, const struct census *census)
 {
     const struct plan_instance *forced = least(service, is_forced, NULL), *found;
@@ -219,7 +249,7 @@ struct plan plan_next(const struct plan_service *service)
         !least(service, is_outdated, NULL))
         return take(FSM_STEP_COMPLETE, NULL);
     struct plan plan = replace(service, &census);
-    /* What keeps it from its next attempt matters more than its earlier failures. */
+    /* What keeps an instance from its next attempt matters more than its earlier failures. */
     bool is_failing = !plan.step && broken && broken->health != PLAN_HOMELESS;
     return is_failing ? (struct plan){.instance = broken, .obstacle = PLAN_FAILING} : plan;
 }

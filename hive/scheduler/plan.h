@@ -5,7 +5,7 @@
 
 #include "state/tasks.h"
 
-/* From worst to best. */
+/* The health of an instance, from worst to best. */
 enum plan_health {
     PLAN_STOPPING, /* it does not count as an instance any more */
     PLAN_HOMELESS, /* no drone can take it */
@@ -17,35 +17,41 @@ enum plan_health {
 };
 
 struct plan_instance {
-    /* See struct fsm_task. */
+    /* The instance's number, the instance that it replaces, and its slot of data; see struct fsm_task. */
     uint64_t number, replaces;
     uint32_t slot;
     enum plan_health health;
-    /* It has failed lately; so often that it is not expected to stay up. */
+    /* Whether the instance has failed lately, and whether so often that it is not expected to stay up. */
     bool has_failed, is_broken;
     bool is_outdated;
-    /* Its drone is draining; by force. */
+    /* Whether the instance's drone is draining, and whether that drain is forced. */
     bool is_draining, is_forced;
-    /* Its drone could take a new instance instead of it. */
+    /* True if the instance's drone could take a new instance in place of this one. */
     bool frees_room;
-    /* Only compared; NULL: none. */
+    /* The instance's drone, or NULL. The pointer is only compared. */
     const void *drone;
-    /* The other instances on that drone. */
+    /* The number of other instances on that drone. */
     uint32_t neighbours;
 };
 
 struct plan_service {
     uint32_t replicas;
     bool is_start_first, has_data;
-    /* The present revision waits for FSM_STEP_COMPLETE; there is a good one to return to. */
+    /*
+     * Whether the present revision still waits for FSM_STEP_COMPLETE, and whether there is a good revision to
+     * return to.
+     */
     bool is_on_trial, can_roll_back;
-    /* A drone can take a new instance; so can one that has none, and has been there for a while. */
+    /*
+     * Whether any drone can take a new instance, and whether a drone can that has no instance and has been
+     * there for a while.
+     */
     bool has_room, has_empty_drone;
     struct plan_instance *instances;
     size_t count;
 };
 
-/* What keeps a service from getting on by itself. */
+/* What keeps a service from making progress by itself. */
 enum plan_obstacle {
     PLAN_NO_OBSTACLE,
     PLAN_NO_ROOM,
@@ -56,11 +62,13 @@ enum plan_obstacle {
 
 struct plan {
     enum fsm_step step;
-    /* The instance that the step is about or, without a step, that is awaited; NULL: none. */
+    /* The instance that the step is about or, without a step, the instance that is awaited; or NULL. */
     const struct plan_instance *instance;
-    /* FSM_STEP_START: how many instances are missing, and the slot of the only one. */
+    /*
+     * For FSM_STEP_START: the number of instances to start, and for a service with data the slot of the one.
+     */
     uint32_t count, slot;
-    /* Without a step. */
+    /* Why the service makes no progress, if there is no step. */
     enum plan_obstacle obstacle;
 };
 

@@ -5,7 +5,7 @@
 #include "description/exec_spec.h"
 #include "description/fields.h"
 
-/* What the drones and queens of each release report. */
+/* The protocol that the drones of each release report, and the state format that its queens report. */
 static const struct {
     int protocol;
     uint32_t format;

@@ -12,15 +12,17 @@
 
 struct policy {
     struct resources needs;
-    /* A replacement starts before the instance is stopped. */
+    /* True if a replacement starts before the old instance is stopped. */
     bool is_start_first;
-    /* The task's own POLICY_LOST_AFTER_MS; -1: none. */
+    /* The task's own value for POLICY_LOST_AFTER_MS, or -1 if it has none. */
     int64_t lost_after_ms;
-    /* From this format of the state on, every queen that can become leader knows all its fields. */
+    /* The first state format in which every queen that can become leader knows all fields of the task. */
     uint32_t format;
 };
 
-/* Reads the kind and the specification, which was checked when it was submitted. */
+/*
+ * Fills in `policy` from the task's kind and description. The description was checked when it was submitted.
+ */
 void policy_read(const struct fsm_task *task, struct policy *policy);
 
 #endif

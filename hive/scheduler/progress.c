@@ -1,4 +1,7 @@
-/* Progress is derived from the same view and the same rule as the leader's steps, so the two agree. */
+/*
+ * Describes the progress of services and drains. It is derived from the same view and the same rule (plan.h)
+ * as the leader's steps, so the two agree.
+ */
 #include "scheduler/progress.h"
 
 #include <inttypes.h>
@@ -41,6 +44,7 @@ static const char *explain_no_room(struct scheduler *scheduler, const struct fsm
     return reason ? reason : "no drone had room";
 }
 
+/* Returns a text for people that says how the task's last attempt ended. */
 static const char *last_end(const struct fsm_task *task)
 {
     return *task->detail ? task->detail : "exit code 0";
@@ -48,7 +52,7 @@ static const char *last_end(const struct fsm_task *task)
 
 /* ---- services ---- */
 
-/* Appends what the service waits for. */
+/* Appends to `text` which instance the service waits for, and why. Appends nothing if the plan has a step. */
 static void describe_wait(struct scheduler *scheduler, const struct fsm_task *service,
                           const struct plan *plan, struct hive_buffer *text)
 {
@@ -89,7 +93,10 @@ static void describe_wait(struct scheduler *scheduler, const struct fsm_task *se
                                           : states[plan->instance->health]);
 }
 
-/* Appends what keeps clients from a published port. True if a drone cannot open it. */
+/*
+ * Appends to `text` what keeps clients from a published port of the service, if anything does. Returns true
+ * if a drone cannot open such a port.
+ */
 static bool describe_ports(const struct drone_health *health, const struct fsm_task *service,
                            struct hive_buffer *text)
 {
@@ -106,7 +113,7 @@ static bool describe_ports(const struct drone_health *health, const struct fsm_t
     return false;
 }
 
-/* The first instance whose data is being moved, or NULL. */
+/* Returns the service's first instance whose data is being moved, or NULL. */
 static const struct plan_instance *find_moving(struct scheduler *scheduler,
                                                const struct plan_service *service, int64_t now_ms)
 {
@@ -179,12 +186,13 @@ struct drain {
     int64_t now_ms;
     enum drain_state state;
     struct drain_progress *progress;
-    /* The last services that were looked at for an instance that is still there, and one that has ended. */
+    /* The services last checked for an instance that is still on the drone, and for one that has ended. */
     uint64_t staying_service, replaced_service;
-    /* That ended instance. */
+    /* The number of that ended instance. */
     uint64_t replaced;
 };
 
+/* Makes this task and its explanation the progress of the drain, if `state` is worse than any so far. */
 static void report(struct drain *drain, enum drain_state state, uint64_t task, const char *what,
                    const char *why)
 {
@@ -202,7 +210,10 @@ static void note_success(const struct fsm_task_event *event, void *context)
         *(bool *)context = event->state == FSM_TASK_SUCCEEDED;
 }
 
-/* The task has left the drone, or replaces one that has. */
+/*
+ * Records in the drain's progress why a task is not up on another drone yet, if it is not. The task has left
+ * the draining drone, or replaces one that has.
+ */
 static void check_arrival(struct drain *drain, const struct fsm_task *task)
 {
     char reason[HIVE_ERROR_BYTES];
@@ -229,6 +240,10 @@ static bool check_successor(const struct fsm_task *task, void *context)
     return true;
 }
 
+/*
+ * Records in the drain's progress how far the replacement of an ended instance has come. It checks each
+ * service only once in a row.
+ */
 static void check_replaced(struct drain *drain, const struct fsm_task *task, const struct fsm_task *service)
 {
     if (drain->replaced_service == service->number)
@@ -240,6 +255,10 @@ static void check_replaced(struct drain *drain, const struct fsm_task *task, con
     fsm_task_each_instance(drain->scheduler->fsm, service->number, check_successor, drain);
 }
 
+/*
+ * Records in the drain's progress why an instance is still on the drone. It checks each service only once in
+ * a row.
+ */
 static void check_staying(struct drain *drain, const struct fsm_task *task, const struct fsm_task *service)
 {
     struct hive_buffer text = {0};
@@ -264,7 +283,7 @@ static void check_staying(struct drain *drain, const struct fsm_task *task, cons
     services_finish(&view);
 }
 
-/* The task is still on the drone, and is no instance. */
+/* Records in the drain's progress why a task that is no instance of a service is still on the drone. */
 static void check_departure(struct drain *drain, const struct fsm_task *task)
 {
     char text[HIVE_ERROR_BYTES];
@@ -281,6 +300,7 @@ static void check_departure(struct drain *drain, const struct fsm_task *task)
         report(drain, DRAIN_MOVING, task->number, "is being stopped", "");
 }
 
+/* Adds a task to the drain's progress if the drain concerns it. Always returns true. */
 static bool check_task(const struct fsm_task *task, void *context)
 {
     struct drain *drain = context;
@@ -305,7 +325,7 @@ static bool check_task(const struct fsm_task *task, void *context)
     else if (task->state == FSM_TASK_LOST && was_there && !task->service)
         report(drain, DRAIN_LOST, task->number, "is lost, so its program may still run", task->detail);
     else if (fsm_drone_get(fsm, drain->address, &drone) && drone.is_forced)
-        return true; /* it need not run elsewhere */
+        return true; /* The task need not run elsewhere. */
     else if ((is_finished || task->is_stopping) && has_service)
         check_replaced(drain, task, &service);
     else if (!is_finished)

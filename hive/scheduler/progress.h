@@ -11,7 +11,7 @@ struct service_progress {
     /* "moving", "updating", "rolling-back", "starting", "stopping", "draining", "spreading" or "steady": the
      * first of these that applies. */
     const char *phase;
-    /* "room", "drone", "data", "failing", "port", or NULL. */
+    /* What holds the service up: "room", "drone", "data", "failing" or "port"; or NULL. */
     const char *obstacle;
     char text[HIVE_ERROR_BYTES];
 };
@@ -20,19 +20,23 @@ void progress_of_service(struct scheduler *scheduler, const struct fsm_task *ser
                          struct service_progress *progress);
 
 struct drain_progress {
-    /* "done", "moving", "waiting", "failing" or "lost": that of the task that is worst off. */
+    /* The state of the task that is worst off: "done", "moving", "waiting", "failing" or "lost". */
     const char *state;
-    /* That task; 0 if it is done. */
+    /* The number of that task, or 0 if the drain is done. */
     uint64_t task;
     char text[HIVE_ERROR_BYTES];
 };
 
-/* The drone need not be registered any more. */
+/*
+ * Fills in how far the drain of the drone at `address` has come. The drone need not be registered any more.
+ */
 void progress_of_drain(struct scheduler *scheduler, const char *address, int64_t now_ms,
                        struct drain_progress *progress);
 
-/* Why no drone takes a pending task, or a new instance of a service; NULL: one can. The result may be
- * `text`. */
+/*
+ * Returns why no drone takes a pending task or a new instance of a service, or NULL if a drone can take it.
+ * The result is a constant text or `text`.
+ */
 const char *progress_explain_pending(struct scheduler *scheduler, const struct fsm_task *task,
                                      char text[HIVE_ERROR_BYTES]);
 

@@ -1,4 +1,7 @@
-/* Drones are visited in rounds, and only after a change: without published ports, nothing is sent. */
+/*
+ * Builds the table of published ports and sends it to the drones; see publisher.h. The drones are visited in
+ * rounds, and only after a change, so nothing is sent while no port is published.
+ */
 #include "scheduler/publisher.h"
 
 #include <errno.h>
@@ -13,9 +16,9 @@
 #include "relay/relay.h"
 #include "scheduler/policy.h"
 
-/* The longest delay of a stop: some connections never end. */
+/* The longest time that a stop waits for open connections, since some connections never end. */
 #define DRAIN_MS 5000
-/* Keeps a table below HIVE_BODY_BYTES and HIVE_BODY_VALUES. */
+/* The limit for the addresses in a table, which keeps it below HIVE_BODY_BYTES and HIVE_BODY_VALUES. */
 #define TARGETS_BYTES ((size_t)256 * 1024)
 
 /* An unfinished task or service with published ports. */
@@ -24,9 +27,9 @@ struct entry {
     uint64_t task, changed_index;
     /* The address to listen at, by the name of the port. */
     cJSON *publish;
-    /* The first version of the table without it; 0: the table may have it. */
+    /* The first version of the table without this task, or 0 if the table may still have it. */
     uint64_t removed_version;
-    /* When its stop was first delayed; 0: not yet. */
+    /* The time at which the task's stop was first delayed, or 0 if it has not been. */
     int64_t delayed_ms;
     bool is_unhealthy;
 };
@@ -34,13 +37,18 @@ struct entry {
 struct publisher {
     struct drone_health *health;
     RB_HEAD(entries, entry) entries;
-    /* The table, its log index, and a number that grows with each change. */
+    /* The table as JSON fields, its digest, its log index, and a number that grows with each change. */
     char *fields;
     char digest[DRONE_PUBLISHED_BYTES];
     uint64_t index, version;
-    /* The table must be built again; a stop is delayed; another round is needed. */
+    /*
+     * Whether the table must be built again, whether a stop is delayed, and whether another round is needed.
+     */
     bool is_stale, is_delaying, needs_round;
-    /* Of the present round: whether it repeats requests to draining drones, and its last drone. */
+    /*
+     * Whether a round is under way, and whether it repeats requests to drones that still have connections to
+     * removed programs. `cursor` is the last drone that it has visited.
+     */
     bool is_in_round, is_polling;
     char cursor[HIVE_ADDRESS_BYTES];
     int64_t next_round_ms;
@@ -179,7 +187,10 @@ bool publisher_set_unhealthy(struct publisher *publisher, uint64_t number, bool 
     return true;
 }
 
-/* Where the program listens for the port with this name. */
+/*
+ * Writes the address at which the task's program listens for the port called `name` to `target`. Returns
+ * false if the task has no such port, or no drone.
+ */
 static bool find_target(const struct fsm_task *task, const char *name, char target[HIVE_ADDRESS_BYTES])
 {
     struct hive_address address;
@@ -194,11 +205,15 @@ static bool find_target(const struct fsm_task *task, const char *name, char targ
     return true;
 }
 
+/* Returns the number of the task's service, or the task's own number if it is no instance. */
 static uint64_t owner_of(const struct fsm_task *task)
 {
     return task->service ? task->service : task->number;
 }
 
+/*
+ * Returns the task's name, or if it has none, the id of its service or of itself, which is written to `id`.
+ */
 static const char *name_of(const struct fsm_task *task, char id[HIVE_ID_BYTES])
 {
     fsm_task_id(owner_of(task), id);
@@ -251,7 +266,10 @@ struct table {
     struct hive_error problem;
 };
 
-/* NULL: the table is full. */
+/*
+ * Returns the table's listener at this address, and adds one for the task if there is none. Returns NULL if
+ * the table is full.
+ */
 static struct listener *find_or_add(struct table *table, const struct fsm_task *task, const char *address)
 {
     char id[HIVE_ID_BYTES];
@@ -271,7 +289,10 @@ static struct listener *find_or_add(struct table *table, const struct fsm_task *
     return listener;
 }
 
-/* A program whose drone is lost, or whose check fails, may still work, so it stays as a backup. */
+/*
+ * Adds one published port of a task to the table, or records in the table why that is impossible. A program
+ * whose drone is lost, or whose check fails, may still work, so it stays as a backup.
+ */
 static void add_port(struct table *table, const struct fsm_task *task, bool is_unhealthy, const cJSON *port)
 {
     char target[HIVE_ADDRESS_BYTES], id[HIVE_ID_BYTES];
@@ -289,6 +310,9 @@ static void add_port(struct table *table, const struct fsm_task *task, bool is_u
     }
 }
 
+/*
+ * Makes `table` the publisher's current table, with a new version if it has changed. Frees the table's rows.
+ */
 static void set_table(struct publisher *publisher, struct table *table, const struct fsm *fsm)
 {
     struct hive_buffer fields = {0};
@@ -308,6 +332,9 @@ static void set_table(struct publisher *publisher, struct table *table, const st
     publisher->fields = hive_buffer_take(&fields);
 }
 
+/*
+ * Builds the table of published ports from the state, and records in which version each leaving task is gone.
+ */
 static void build(struct publisher *publisher, const struct fsm *fsm)
 {
     struct table table = {.rows = cJSON_CreateArray()};
@@ -334,7 +361,10 @@ void publisher_append(const struct publisher *publisher, struct hive_buffer *jso
 
 /* ---- drones ---- */
 
-/* Before its first answer to this leader, any drone may. */
+/*
+ * Returns true if the drone may be forwarding published ports. Any drone may that is not suspect and has not
+ * answered this leader yet.
+ */
 static bool may_forward(const struct live_drone *drone)
 {
     return !drone->is_suspect && (!drone->was_seen || drone->offer.protocol >= POLICY_PROTOCOL);
@@ -407,6 +437,9 @@ void publisher_seen(struct publisher *publisher, struct live_drone *drone, const
     publisher->needs_round |= needs_table(publisher, drone);
 }
 
+/*
+ * Returns true if a drone may still forward connections to `target`, the address of a leaving task's program.
+ */
 static bool is_in_use(const struct publisher *publisher, const struct entry *entry, const char *target)
 {
     char quoted[HIVE_ADDRESS_BYTES + 2];

@@ -1,5 +1,8 @@
-/* A service is planned again when one of its instances changes. Only one that waits for room, or has
- * instances that share a drone, is also planned by the clock. */
+/*
+ * Turns the plans for services into commands; see services.h. A service is planned again when one of its
+ * instances changes. Only a service that waits for room, or has instances that share a drone, is also planned
+ * by the clock.
+ */
 #include "scheduler/services.h"
 
 #include <assert.h>
@@ -9,13 +12,13 @@
 
 /* Clients of 1.0.0 find a failed update by polling its instances, so they must be able to see it. */
 #define FAILURE_SHOWN_MS 1200
-/* A drone gets crowded instances once it has answered for this number of heartbeat intervals. */
+/* Crowded instances are moved to a drone once it has answered for this number of heartbeat intervals. */
 #define SETTLED_HEARTBEATS 30
 /* After a spare has failed, the service stays crowded for this time. */
 #define SPREAD_PAUSE_MS (INT64_C(10) * 60 * 1000)
 /* Planning a large service takes time, so it pauses for a millisecond per this number of instances. */
 #define INSTANCES_PER_MS 20
-/* Unlike a start, each stop takes a look at all instances. */
+/* The most stops that are proposed together. Unlike a start, each stop needs a pass over all instances. */
 #define STOPS_AT_ONCE 16
 
 struct observer {
@@ -75,6 +78,10 @@ static bool add_instance(const struct fsm_task *task, void *context)
     return true;
 }
 
+/*
+ * Records in the view whether a drone has room for a new instance, and whether an empty drone could take a
+ * crowded one.
+ */
 static void find_room(struct scheduler *scheduler, int64_t now_ms, struct service_view *view)
 {
     struct plan_service *service = &view->service;
@@ -131,6 +138,7 @@ static void note_time(const struct fsm_task_event *event, void *context)
     *(int64_t *)context = event->time_ms;
 }
 
+/* Returns true if the plan has a step that may be proposed now. */
 static bool is_due(const struct scheduler *scheduler, const struct fsm_task *service,
                    const struct service_view *view, const struct plan *plan, int64_t now_ms)
 {
@@ -147,7 +155,10 @@ static bool is_due(const struct scheduler *scheduler, const struct fsm_task *ser
     return plan->step && (!view->is_incomplete || !plan->instance);
 }
 
-/* Keeps other tasks from taking the room that the step relies on, and a failed spare from being repeated. */
+/*
+ * Reserves the room on a drone that the planned step relies on, so that other tasks cannot take it. If the
+ * step stops a failed spare, pauses the spreading of the service instead, so that the spare is not repeated.
+ */
 static void prepare(struct scheduler *scheduler, struct scheduler_item *item, const struct service_view *view,
                     const struct plan *plan, int64_t now_ms)
 {
@@ -165,6 +176,9 @@ static void prepare(struct scheduler *scheduler, struct scheduler_item *item, co
         item->spread_ms = now_ms + SPREAD_PAUSE_MS;
 }
 
+/*
+ * Changes the observed service as if `stopped` were already stopping, so that the next stop can be planned.
+ */
 static void assume_stopped(struct plan_service *service, const struct plan_instance *stopped)
 {
     for (size_t i = 0; i < service->count; i++) {
@@ -176,7 +190,10 @@ static void assume_stopped(struct plan_service *service, const struct plan_insta
     }
 }
 
-/* Until all queens know steps, instances are started and stopped with the older commands. */
+/*
+ * Returns the command for a step in the cluster's state format. Before format 4, which not all queens may
+ * know yet, instances are started and stopped with the older commands.
+ */
 static struct fsm_command in_format(const struct fsm *fsm, struct fsm_command step)
 {
     if (fsm_format(fsm) >= 4)
@@ -185,7 +202,10 @@ static struct fsm_command in_format(const struct fsm *fsm, struct fsm_command st
                                        : (struct fsm_command){.type = FSM_TASK_STOP, .task = step.instance};
 }
 
-/* Several starts, or several stops, need not wait for each other. */
+/*
+ * Writes the commands for the plan's step to `commands`, and returns their number. Several starts, or several
+ * stops, are written together, since they need not wait for each other. It may change `observed`.
+ */
 static size_t write_commands(const struct fsm *fsm, const struct fsm_task *service,
                              struct plan_service *observed, struct plan plan,
                              struct fsm_command commands[SERVICES_STEPS])
@@ -217,7 +237,7 @@ static size_t write_commands(const struct fsm *fsm, const struct fsm_task *servi
     return count;
 }
 
-/* True if an instance is about to need a drone. */
+/* Returns true if an instance of the service is about to need a drone. */
 static bool expects_assignment(struct scheduler *scheduler, const struct fsm_task *service,
                                const struct plan_service *observed)
 {
@@ -239,7 +259,7 @@ size_t services_plan(struct scheduler *scheduler, const struct fsm_task *service
     size_t count = 0;
     assert(item && item->is_busy);
     struct live_drone *reserved = item->reserved;
-    scheduler_reserve(scheduler, item, NULL); /* that room is the service's own */
+    scheduler_reserve(scheduler, item, NULL); /* That room is the service's own. */
     services_observe(scheduler, service, now_ms, &view);
     if (reserved && expects_assignment(scheduler, service, &view.service))
         scheduler_reserve(scheduler, item, reserved);

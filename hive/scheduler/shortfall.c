@@ -1,5 +1,4 @@
-/* A program that should run falls short unless this leader has seen it up. The kinds only choose the word for
- * that, so a case that nobody has thought of still counts. */
+/* Finds the shortfalls of tasks; shortfall.h has the overview. */
 #include "scheduler/shortfall.h"
 
 #include <sys/param.h>
@@ -12,10 +11,13 @@
 #define LONG_START_MS 10000 /* after a failed start of this length, two more would take too long */
 #define PLACING_MS    3000  /* an instance that has room has a drone by then */
 #define LISTENING_MS  10000 /* without a health check, a program is ready before it listens */
-#define STALLED_MS    60000
-#define CONFIRMED_MS  (2 * HIVE_UPDATE_UP_MS)
-#define LATE_RUN_MS   (INT64_C(3600) * 1000)
-/* A survey is kept for a millisecond per this number of tasks. */
+/* A change with an obstacle is stalled after this time without progress. */
+#define STALLED_MS 60000
+/* For this long after its start, a program that is not confirmed as up counts as starting. */
+#define CONFIRMED_MS (2 * HIVE_UPDATE_UP_MS)
+/* A schedule is overdue if its last run delays the next one by this time. */
+#define LATE_RUN_MS (INT64_C(3600) * 1000)
+/* A survey is reused for a millisecond per this number of tasks. */
 #define TASKS_PER_MS   50
 #define SURVEY_MOST_MS 1000
 
@@ -51,10 +53,10 @@ struct comparison {
     const struct fsm *fsm;
     int64_t time_ms;
     unsigned kinds;
-    /* Of its programs: how many there are, and how long the newest has run and the oldest has waited. */
+    /* The number of its programs, how long the newest has run, and how long the oldest has waited. */
     uint32_t programs;
     int64_t youngest_ms, waiting_ms;
-    /* The time since the last sign of progress; one of them is stopped for a hold of its data. */
+    /* The time since the last sign of progress, and whether a program is stopped for a hold of its data. */
     int64_t quiet_ms;
     bool is_stopped_for_hold;
 };
@@ -75,11 +77,14 @@ enum shortfall_kind shortfall_worst(unsigned kinds)
 
 /* ---- programs ---- */
 
+/* What the events of a task show about its attempts. */
 struct past {
     int64_t assigned_ms;
-    /* Since its submission or its last run. A drone that refuses it does not end the waiting. */
+    /*
+     * The time of the task's submission or last run. A drone that refuses the task does not end the waiting.
+     */
     int64_t waiting_since_ms;
-    /* How the last attempt has ended, or 0; it has failed after a long start, and was never ready. */
+    /* How the last attempt ended, or 0, and whether it failed after a long start without becoming ready. */
     enum fsm_task_state end;
     bool has_failed_slowly;
 };
@@ -111,7 +116,10 @@ static bool keeps_failing(const struct fsm_task *task, const struct past *past, 
     return hive_task_keeps_failing(&document, time_ms);
 }
 
-/* The word for a program that should run, and is not known to be up. `item` is NULL on a follower. */
+/*
+ * Returns the kind of shortfall for a program that should run but is not known to be up. `item` is the
+ * scheduler's record of the task, and is NULL on a follower.
+ */
 static enum shortfall_kind name_absence(const struct comparison *comparison, const struct fsm_task *task,
                                         const struct scheduler_item *item, const struct past *past)
 {
@@ -130,6 +138,7 @@ static enum shortfall_kind name_absence(const struct comparison *comparison, con
     return was_ended_on_purpose && !lacks_drone ? SHORTFALL_STARTING : SHORTFALL_DOWN;
 }
 
+/* Adds the shortfalls of one job or instance to the comparison in `context`. Always returns true. */
 static bool compare_program(const struct fsm_task *task, void *context)
 {
     struct comparison *comparison = context;
@@ -170,6 +179,7 @@ static bool compare_program(const struct fsm_task *task, void *context)
     return true;
 }
 
+/* Adds a shortfall if a drone cannot open a published port of the task, or cannot connect to its programs. */
 static void compare_ports(struct comparison *comparison, const struct fsm_task *task)
 {
     const struct drone_health *health = &comparison->controller->drone_health;
@@ -194,8 +204,11 @@ static void compare_service(struct comparison *comparison, const struct fsm_task
     compare_ports(comparison, service);
 }
 
-/* A run that lasts beyond a due time only delays the next one. Beyond two, one is skipped. Only the leader's
- * wall clock counts for schedules. */
+/*
+ * Returns true if a schedule's unfinished run has lasted beyond two due times, so that a run is skipped, or
+ * beyond one by LATE_RUN_MS. A run that lasts only a little beyond a due time merely delays the next one.
+ * Followers return false, since only the leader's wall clock counts for schedules.
+ */
 static bool is_overdue(const struct comparison *comparison, const struct fsm_schedule *schedule)
 {
     struct fsm_task run;
@@ -210,6 +223,9 @@ static bool is_overdue(const struct comparison *comparison, const struct fsm_sch
            hive_cron_next_ms(schedule->cron, schedule->zone, due_ms, NULL) <= now_ms;
 }
 
+/*
+ * Sets the job that `context` points to to NULL, and ends the visit, if `task` has its name and application.
+ */
 static bool find_successor(const struct fsm_task *task, void *context)
 {
     const struct fsm_task **job = context;
@@ -218,8 +234,11 @@ static bool find_successor(const struct fsm_task *task, void *context)
     return *job;
 }
 
-/* 'hive apply' creates nothing that depends on a failed job. The job is wanted until it is stopped, as by
- * 'hive down', or another task has its name. */
+/*
+ * Returns true if the job has failed and its application still needs it, since 'hive apply' creates nothing
+ * that depends on a failed job. The job is needed until it is stopped, as by 'hive down', or a later task has
+ * its name.
+ */
 static bool is_owed(const struct fsm *fsm, const struct fsm_task *job)
 {
     if (fsm_format(fsm) < 6 || !fsm_task_is_failed_job(job) || job->is_stopping)
@@ -228,7 +247,10 @@ static bool is_owed(const struct fsm *fsm, const struct fsm_task *job)
     return job;
 }
 
-/* A change is calm only while it advances. A slow start or stop is no obstacle, since a timeout ends it. */
+/*
+ * Returns true if a change or move of the task has made no progress for STALLED_MS, and has an obstacle or
+ * waits for a hold of its data. A slow start or stop is no obstacle, since a timeout ends it.
+ */
 static bool is_stalled(const struct comparison *comparison, const struct fsm_task *task)
 {
     struct service_progress progress;
@@ -246,6 +268,9 @@ static bool is_stalled(const struct comparison *comparison, const struct fsm_tas
     return controller_service_progress(comparison->controller, task, &progress) && progress.obstacle;
 }
 
+/*
+ * Returns the shortfalls of a service, job or schedule. An instance has none, as it counts for its service.
+ */
 static struct comparison compare(struct controller *controller, const struct fsm_task *task, int64_t time_ms)
 {
     struct comparison comparison = {.controller = controller,
