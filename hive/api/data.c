@@ -1,4 +1,7 @@
-/* GET /data and GET /data/NAME: where the lasting directories are, and in which condition. */
+/*
+ * GET /data and GET /data/NAME: where the data of services is, and in which condition. See state/data.c for
+ * the terms.
+ */
 #include "api/data.h"
 
 #include "api/routes.h"
@@ -21,7 +24,10 @@ static void add_text_or_null(cJSON *json, const char *name, const char *text)
     cJSON_AddItemToObject(json, name, *text ? cJSON_CreateString(text) : cJSON_CreateNull());
 }
 
-/* The fields that data and other copies share. `drone` may be NULL. */
+/*
+ * Returns a new JSON object with the fields that current data and other copies have in common, such as name,
+ * directory, drone and size. `drone` may be NULL.
+ */
 static cJSON *describe_folder(const struct fsm *fsm, const struct fsm_data *data,
                               const struct live_drone *drone, enum data_condition condition)
 {
@@ -48,7 +54,11 @@ static cJSON *describe_folder(const struct fsm *fsm, const struct fsm_data *data
     return json;
 }
 
-/* A new leader doubts all drones, so it gives each as much time to answer as if it had fallen silent. */
+/*
+ * Returns true if the data was adopted on a drone that stopped answering before it marked the copy, and the
+ * data is not busy. A new leader doubts all drones, so it gives each as much time to answer as if the drone
+ * had fallen silent.
+ */
 static bool is_stranded(const struct scheduler *scheduler, const struct data_place *place)
 {
     const struct live_drone *home = drone_health_find(scheduler->health, place->data->drone);
@@ -86,6 +96,7 @@ static cJSON *describe(const struct node *node, const struct fsm *fsm, const str
     return json;
 }
 
+/* Adds a JSON object to `entries` for each copy on the drone that is not the current copy of some data. */
 static void add_other_copies(const struct scheduler *scheduler, const struct live_drone *drone,
                              cJSON *entries)
 {
@@ -109,7 +120,10 @@ static void add_other_copies(const struct scheduler *scheduler, const struct liv
     }
 }
 
-/* A name alone is followed by the next name, whatever its application is. */
+/*
+ * Returns the first data after the one that `word` names, for the next page of a listing, or NULL. A word
+ * without an application skips all data of that name, whatever its application is.
+ */
 static const struct fsm_data *first_after(const struct fsm *fsm, const char *word)
 {
     const struct fsm_data_owner last = fsm_data_owner_parse(fsm_bytes_of(word));
@@ -119,6 +133,10 @@ static const struct fsm_data *first_after(const struct fsm *fsm, const char *wor
     return data;
 }
 
+/*
+ * Returns true if a service of the same name in `application` would start on a copy of `data` without a
+ * question.
+ */
 static bool is_inherited(const struct fsm *fsm, const struct fsm_data *data, const char *application)
 {
     struct fsm_data_owner heir = data->owner;
@@ -143,7 +161,7 @@ static void on_list(const struct queen_answer *answer, void *context)
         if (heir)
             cJSON_AddBoolToObject(entry, "inherited", is_inherited(answer->fsm, data, heir));
         cJSON_AddItemToArray(entries, entry);
-        if (data->inherited_index) /* its name alone would skip the data that it was copied from */
+        if (data->inherited_index) /* The name alone would skip the data that this was copied from. */
             fsm_data_key(answer->fsm, &data->owner, last);
         else
             fsm_data_label(answer->fsm, &data->owner, last);

@@ -4,11 +4,16 @@
 
 #include "api/answer.h"
 
-/* The name in the path. Answers 404 and returns false if no data can have it. */
+/*
+ * Points `name` to the name of data in the request's path. Answers 404 and returns false if no data can have
+ * that name.
+ */
 bool data_read_name(struct hive_request *request, struct fsm_bytes *name);
-/* Answers that the name in the path means no data, or that of several `owners`. */
+/*
+ * Answers 409 if the name in the path means the data of several `owners`, and otherwise 404 for no such data.
+ */
 void data_answer_unresolved(struct hive_request *request, unsigned owners);
-/* Answers with the document of the data that the path names. */
+/* Answers with the JSON document of the data that the path names, or with an error if it names none. */
 void data_answer_document(struct hive_request *request, const struct fsm *fsm);
 
 #endif

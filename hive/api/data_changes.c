@@ -1,4 +1,7 @@
-/* Changes of data on a queen: deletes, abandons, holds and adopts it. */
+/*
+ * The requests that change data on a queen: they delete, abandon, hold and adopt it. See state/data.c for the
+ * terms.
+ */
 #include <errno.h>
 
 #include "api/data.h"
@@ -91,7 +94,10 @@ static const struct hive_json_field adoption_fields[] = {
     {0},
 };
 
-/* Sets the name and the condition of the command. Answers and returns false if the request is not valid. */
+/*
+ * Parses the body of a hold or an adoption into `change`, and sets the key, the condition and the time to
+ * live of `command`. Answers and returns false if the request is not valid.
+ */
 static bool read_change(struct hive_request *request, const struct hive_json_field *fields,
                         struct change *change, struct fsm_command *command)
 {
@@ -131,7 +137,7 @@ void handle_hold_data(struct hive_request *request, void *context)
     }
     if (scheduler && fsm_data_resolve(scheduler->fsm, command.key, &owner) == 1) {
         controller_data_held(node->controller, fsm_data_find(scheduler->fsm, &owner), target, has_advanced);
-        fsm_data_key(scheduler->fsm, &owner, key); /* the log does not resolve the name of a renamed heir */
+        fsm_data_key(scheduler->fsm, &owner, key); /* The log does not resolve the name of a renamed heir. */
         command.key = fsm_bytes_of(key);
     }
     queen_propose(node->queen, &command, on_changed, request);
@@ -139,8 +145,11 @@ void handle_hold_data(struct hive_request *request, void *context)
 
 /* ---- adoption ---- */
 
-/* By name, address or host name. Answers and returns NULL if its copies are not known. If the copy
- * `is_vouched` for, a drone that lists none was upgraded after its last heartbeat. */
+/*
+ * Returns the drone that has `word` as its name, address or host name. Answers with an error and returns NULL
+ * if there is no such single drone, or if its copies are not known. `is_vouched` means that the client has
+ * just made the copy there, so a drone that seems to keep no data was upgraded after its last heartbeat.
+ */
 static const struct live_drone *find_drone(struct hive_request *request, const struct scheduler *scheduler,
                                            const char *word, bool is_vouched)
 {
@@ -172,8 +181,10 @@ static const struct live_drone *find_drone(struct hive_request *request, const s
     return NULL;
 }
 
-/* The copy in `directory`; without one, the drone's only copy that can be this owner's. Answers and returns
- * NULL otherwise. */
+/*
+ * Returns the drone's copy in `directory`. If `directory` is empty, returns the drone's only copy that can
+ * belong to the owner `word`. Answers with an error and returns NULL unless there is exactly one such copy.
+ */
 static const struct data_copy *find_copy(struct hive_request *request, const struct live_drone *drone,
                                          const char *directory, const char *word)
 {
@@ -201,13 +212,18 @@ static const struct data_copy *find_copy(struct hive_request *request, const str
     return count == 1 ? found : NULL;
 }
 
-/* No task could ever use data whose name has no slot. */
+/*
+ * Returns true if the name of data ends with a slot, as in "db.1". No task could use data of any other name.
+ */
 static bool has_slot(const char *name)
 {
     const char *dot = strrchr(name, '.');
     return dot && dot[1] > '0' && !dot[1 + strspn(dot + 1, "0123456789")];
 }
 
+/*
+ * Handles a request to adopt a copy on the leader: finds the owner, drone and copy, and proposes the command.
+ */
 static void adopt(struct hive_request *request, const struct node *node, const struct scheduler *scheduler)
 {
     struct fsm_command command = {0};
@@ -242,7 +258,8 @@ static void adopt(struct hive_request *request, const struct node *node, const s
     bool is_move = is_vouched && change.generation;
     command.type = is_move ? FSM_DATA_ADOPT : FSM_DATA_REPLACE;
     data_place_complete_adoption(scheduler, &command);
-    if (data_place_find(scheduler, &owner).is_deletion_stuck) /* or the adoption would wait for that drone */
+    /* Otherwise the adoption would wait for that drone. */
+    if (data_place_find(scheduler, &owner).is_deletion_stuck)
         queen_propose(node->queen, &(struct fsm_command){.type = FSM_DATA_DELETED, .key = command.key},
                       queen_ignore_answer, NULL);
     queen_propose(node->queen, &command, on_changed, request);

@@ -11,12 +11,12 @@
 struct listing {
     const struct fsm *fsm;
     struct controller *controller;
-    bool keeps_unhealthy; /* Prometheus needs them most */
-    bool skips_unhealthy; /* of the last service, since it has better ones */
+    bool keeps_unhealthy; /* list unhealthy instances too: Prometheus needs them most */
+    bool skips_unhealthy; /* omit those of the present service, as it has healthy ones */
     bool has_full_names;
-    const char *name, *port; /* NULL: all */
+    const char *name, *port; /* the service and port to list, or NULL for all */
     cJSON *services;
-    cJSON *ports; /* of the last service */
+    cJSON *ports; /* the endpoints of the present service */
 };
 
 static const char *text_of(const cJSON *object, const char *name)
@@ -24,13 +24,14 @@ static const char *text_of(const cJSON *object, const char *name)
     return cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(object, name));
 }
 
-/* Both return the member, which is added if it is missing. */
+/* Returns the member `name` of the object, after adding it as an empty object if it is missing. */
 static cJSON *object_in(cJSON *object, const char *name)
 {
     cJSON *found = cJSON_GetObjectItemCaseSensitive(object, name);
     return found ? found : cJSON_AddObjectToObject(object, name);
 }
 
+/* Returns the member `name` of the object, after adding it as an empty array if it is missing. */
 static cJSON *array_in(cJSON *object, const char *name)
 {
     cJSON *found = cJSON_GetObjectItemCaseSensitive(object, name);
@@ -109,7 +110,11 @@ static bool add_service(const struct fsm_task *task, void *context)
 /* Adds one port of a service to a document in another format. */
 typedef void convert_port(cJSON *document, const char *service, const cJSON *port);
 
-/* There are no routers: what is exposed is the user's decision. Traefik refuses empty sections. */
+/*
+ * Adds one port of a service to Traefik's configuration, as a load balancer over its endpoints. It adds no
+ * routers, since what is exposed is the user's decision. Sections are created only as needed, because Traefik
+ * refuses empty ones.
+ */
 static void add_for_traefik(cJSON *document, const char *service, const cJSON *port)
 {
     char *name = hive_format("%s-%s", service, port->string);
@@ -135,8 +140,11 @@ static void add_for_prometheus(cJSON *document, const char *service, const cJSON
     }
 }
 
-/* A router that has the name alone must not lose its service when another application adds one of that name.
- * So the oldest one keeps it. */
+/*
+ * Adds each service that is listed as APPLICATION/NAME to Traefik's configuration under its name alone, too.
+ * If several have a name, the oldest gets it, so that a router does not lose its service when another
+ * application adds one of that name.
+ */
 static void add_short_names(cJSON *document, const cJSON *services)
 {
     cJSON *taken = cJSON_CreateObject();
@@ -152,7 +160,10 @@ static void add_short_names(cJSON *document, const cJSON *services)
     cJSON_Delete(taken);
 }
 
-/* Takes the empty `document`. Without `convert`, it gets Hive's own format. */
+/*
+ * Answers with the list of services, written into the empty `document`, which it takes over. `convert` adds
+ * each port in another format; if it is NULL, the answer has Hive's own format.
+ */
 static void reply(struct hive_request *request, const struct queen_answer *answer, cJSON *document,
                   convert_port *convert)
 {

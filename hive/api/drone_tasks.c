@@ -29,7 +29,7 @@ struct do_task {
     char id[HIVE_ID_BYTES];
 };
 
-/* Why a task was not started. */
+/* The HTTP answers for the errors with which a drone refuses an order. */
 static const struct refusal {
     int code;
     unsigned status;
@@ -59,7 +59,10 @@ static void reply_refusal(struct hive_request *request, int code, const char *de
                                refusal->detail ? refusal->detail : detail);
 }
 
-/* Called when the state of the task is known, on any thread. */
+/*
+ * Answers the waiting request in `context` with the state of its task, or with the drone's refusal, and frees
+ * `context`. It may be called on any thread.
+ */
 static void reply_outcome(const struct task_answer *answer, void *context)
 {
     struct do_task *pending = context;
@@ -92,7 +95,10 @@ static void reply_outcome(const struct task_answer *answer, void *context)
     free(pending);
 }
 
-/* Reads the term of the leader that has sent the order, if the order has it. */
+/*
+ * Reads the cluster and the term of the leader that has sent an order, if the order has them. Returns 0, or
+ * -EINVAL and a message.
+ */
 static int parse_leadership(const cJSON *json, struct task_order *order, struct hive_error *error)
 {
     int64_t term = 0;
@@ -104,8 +110,10 @@ static int parse_leadership(const cJSON *json, struct task_order *order, struct 
     return 0;
 }
 
-/* Reads an order. Its strings belong to `json`, except for the specification, which is detached from it.
- * Returns 0, or -EINVAL (-ENOENT) and a message. */
+/*
+ * Reads the order to start a task from `json`. The order's strings belong to `json`, but its description is
+ * detached from `json`. Returns 0, or -EINVAL or -ENOENT and a message.
+ */
 static int parse_order(cJSON *json, struct task_order *order, struct hive_error *error)
 {
     const cJSON *spec;
@@ -168,7 +176,10 @@ static struct do_task *new_pending(struct hive_request *request, const char *id)
     return pending;
 }
 
-/* For a request that the server has admitted: its bearer token is the cluster's, or this drone's key. */
+/*
+ * Returns true if the request carries the cluster's token as its bearer token, and not a drone's key or a
+ * signature. The server must have admitted the request.
+ */
 static bool bears_cluster_token(struct hive_request *request)
 {
     char name[HIVE_NAME_BYTES];
@@ -176,13 +187,20 @@ static bool bears_cluster_token(struct hive_request *request)
     return !hive_request_signature(request) && !hive_drone_key_name(authorization + strlen("Bearer "), name);
 }
 
-/* With TLS, this drone's key proves little: the token to join yields the key of any free name. */
+/*
+ * Returns true if the request has proved only this drone's key in a cluster with TLS. That key proves little,
+ * since the token to join yields the key of any free name.
+ */
 static bool needs_more_proof(struct hive_request *request)
 {
     return hive_tls_files() && hive_request_key(request) && !bears_cluster_token(request);
 }
 
-/* For orders whose route clients call on a queen, so that its guard asks for no certificate. */
+/*
+ * Returns true if the sender may give orders to this drone. Otherwise answers 403 and returns false. It is
+ * for orders on routes that clients also call on a queen, since the guard of such a route asks for no
+ * certificate.
+ */
 static bool check_sender_of_order(struct hive_request *request)
 {
     if (!needs_more_proof(request) || access_has_queen_certificate(request))
@@ -302,6 +320,7 @@ void drone_tasks_delete_data(struct hive_request *request, struct node *node)
     answer_json(request, 200, "{\"result\":\"OK\"}");
 }
 
+/* Answers 400 and returns true unless this node is a drone that keeps the data of services. */
 static bool answer_unless_keeper(struct hive_request *request, const struct node *node)
 {
     if (node->drone && drone_copies(node->drone))
@@ -364,6 +383,7 @@ char *drone_tasks_find_directory(struct hive_request *request, const struct node
                                 attempt);
 }
 
+/* Appends the field "stderr_end", the end offset of the task's separate standard error, if it has one. */
 static void append_errors_end(struct hive_buffer *json, const char *errors)
 {
     uint64_t offset = UINT64_MAX, end;
@@ -414,7 +434,10 @@ void handle_get_output(struct hive_request *request, void *context)
     free(directory);
 }
 
-/* Without a part, `*from` stays unchanged. */
+/*
+ * Reads a part of a task's standard input from the request's body into `part`, and its offset into `*from`.
+ * An empty object leaves both unchanged. Returns 0, or -EINVAL and a message.
+ */
 static int parse_input(struct hive_request *request, int64_t *from, struct hive_buffer *part,
                        struct hive_error *error)
 {
@@ -428,6 +451,10 @@ static int parse_input(struct hive_request *request, int64_t *from, struct hive_
     return is_wrong ? -EINVAL : 0;
 }
 
+/*
+ * Renews the client's attachment to the task in `directory`, stores the part of its input unless `from` is
+ * negative, and answers the request.
+ */
 static void store_input(struct hive_request *request, const char *directory, int64_t from,
                         const struct hive_buffer *part)
 {

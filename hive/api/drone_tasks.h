@@ -5,22 +5,31 @@
 #include "api/node.h"
 #include "hive/server.h"
 
-/* GET /tasks/ID: the state of one attempt. */
+/* Answers GET /tasks/ID on a drone with the state of one attempt of the task. */
 void drone_tasks_get(struct hive_request *request, struct node *node);
 
-/* POST /tasks/ID/stop: an order of the leader. */
+/* Handles POST /tasks/ID/stop on a drone, which is the leader's order to stop an attempt of the task. */
 void drone_tasks_stop(struct hive_request *request, struct node *node);
 
-/* DELETE /data/NAME: an order of the leader. */
+/* Handles DELETE /data/NAME on a drone, which is the leader's order to delete a copy of data. */
 void drone_tasks_delete_data(struct hive_request *request, struct node *node);
 
-/* Answers and returns false if the request lacks a pass that it needs: see security/drone_pass.h. */
+/*
+ * Returns true if the request needs no pass or has a valid one; see security/drone_pass.h. Otherwise answers
+ * with an error and returns false.
+ */
 bool drone_tasks_check_pass(struct hive_request *request, const struct node *node);
 
-/* Reads ?attempt. Answers 400 and returns false if it is not a number. */
+/*
+ * Reads the query parameter "attempt", which defaults to 1. Answers 400 and returns false if it is not a
+ * positive number.
+ */
 bool drone_tasks_read_attempt(struct hive_request *request, uint32_t *attempt);
 
-/* drone_task_directory for the task and the cluster of the request. */
+/*
+ * Returns the directory on this drone of an attempt of the task that the request names, or NULL if there is
+ * none. The caller frees the path.
+ */
 char *drone_tasks_find_directory(struct hive_request *request, const struct node *node, uint32_t attempt);
 
 #endif

@@ -1,4 +1,4 @@
-/* The terms are found by bisection, since /healthz is polled often. */
+/* Lists the terms of the log for /healthz. They are found by bisection, since /healthz is polled often. */
 #include "api/log_terms.h"
 
 #include <inttypes.h>
@@ -6,7 +6,10 @@
 
 #include "client/health.h"
 
-/* The terms of a log never decrease. */
+/*
+ * Returns the index of the first log entry from `low` on that has the same term as `entry`. The bisection
+ * works because the terms of a log never decrease.
+ */
 static raft_index first_of_term(const struct queen *queen, raft_index low, const struct raft_entry *entry)
 {
     for (raft_index high = entry->index; low < high;) {

@@ -16,7 +16,7 @@
 
 #define BYTES_TYPE "application/octet-stream"
 
-/* More than an edit needs. */
+/* The number of requests from which a fetch counts as long. It is more than an edit of the files needs. */
 #define LONG_FETCH_REQUESTS 16
 
 char *projects_print_spec(const cJSON *spec)
@@ -46,7 +46,10 @@ static void answer_unknown(struct hive_request *request)
         "no such project or piece: it was not uploaded, or was freed as no task needed it");
 }
 
-/* Answers and returns false unless the path names a piece of this index. */
+/*
+ * Reads the number of a piece from the request's path. Answers 404 and returns false if the project's index
+ * has no such piece.
+ */
 static bool read_number(struct hive_request *request, struct fsm_bytes index, size_t *number)
 {
     int64_t parsed = 0;
@@ -61,7 +64,10 @@ static bool read_number(struct hive_request *request, struct fsm_bytes index, si
 
 /* ---- uploads ---- */
 
-/* Answers and returns false if the body is sealed with another key. */
+/*
+ * Appends the request's body to `content`, decrypted if the query has "sealed". Answers with an error and
+ * returns false if that flag is not valid, or the body was encrypted with another key.
+ */
 static bool read_body(struct hive_request *request, struct hive_buffer *content)
 {
     size_t bytes;
@@ -78,7 +84,10 @@ static bool read_body(struct hive_request *request, struct hive_buffer *content)
     return true;
 }
 
-/* The client repeats its request once unused projects are freed. */
+/*
+ * Starts to free unused projects so that the store gets room for `bytes`. If any is being freed, answers that
+ * the queen is busy, so that the client repeats its request, and returns true.
+ */
 static bool answer_if_making_room(struct hive_request *request, int64_t bytes)
 {
     const struct node *node = hive_request_context(request);
@@ -86,8 +95,12 @@ static bool answer_if_making_room(struct hive_request *request, int64_t bytes)
            answer_unless_done(request, &(struct queen_answer){.outcome = QUEEN_BUSY});
 }
 
-/* As answer_unless_done. Old revisions give up their files only for what the store has refused, since the
- * size of compressed pieces is not known before. */
+/*
+ * Answers with an error and returns true unless the proposed part of an upload was applied. If the store was
+ * full and a project can be freed, frees it and answers that the queen is busy, so that the client retries.
+ * Old revisions give up their files only at this point, since the size of compressed pieces is not known
+ * before.
+ */
 static bool answer_unless_stored(struct hive_request *request, const struct queen_answer *answer)
 {
     const struct node *node = hive_request_context(request);
@@ -166,7 +179,10 @@ static void on_stored(const struct queen_answer *answer, void *context)
     answer_json(request, 200, "{\"result\":\"OK\"}");
 }
 
-/* A wrong piece would spoil every later project that has its hash. */
+/*
+ * Checks an uploaded piece against its project's index, and proposes to store it. A wrong piece would spoil
+ * every later project that has its hash.
+ */
 static void store_piece(const struct queen_answer *answer, void *context)
 {
     struct hive_request *request = context;
@@ -205,6 +221,7 @@ void handle_put_piece(struct hive_request *request, void *context)
 
 /* ---- downloads ---- */
 
+/* Returns the slot of `fetches` for this task number. The slot may still hold the record of another task. */
 static struct project_fetch *fetch_of(struct project_fetches *fetches, uint64_t task)
 {
     return &fetches->recent[task % (sizeof fetches->recent / sizeof *fetches->recent)];
@@ -225,7 +242,10 @@ static bool awaits_files(const struct fsm_task *task)
     return task->state == FSM_TASK_ASSIGNED && !task->is_unready && fsm_project_of(task->spec).size;
 }
 
-/* Sets the explanation and returns false if a long fetch is under way for the task. */
+/*
+ * If a long fetch of files is under way for the task, writes its progress to the explanation in `context` and
+ * returns false to end the visit. Otherwise returns true.
+ */
 static bool look_for_fetch(const struct fsm_task *task, void *context)
 {
     struct project_fetches *fetches = context;
@@ -233,7 +253,7 @@ static bool look_for_fetch(const struct fsm_task *task, void *context)
     if (!awaits_files(task) || fetch->task != task->number || fetch->attempt != task->attempt ||
         fetch->requests < LONG_FETCH_REQUESTS || fetch->percent == 100)
         return true;
-    /* In steps, as clients print each new text. */
+    /* The percentage is rounded to steps, as clients print each new text. */
     snprintf(fetches->explanation, sizeof fetches->explanation,
              "a drone has fetched %" PRIu32 " %% of its files", fetch->percent / 10 * 10);
     return false;
@@ -258,8 +278,10 @@ static bool has_project(const struct fsm_task *task, struct fsm_bytes wanted)
     return own.size == wanted.size && memcmp(own.data, wanted.data, own.size) == 0;
 }
 
-/* True if the task of the query is on the drone that has signed the request, and it or its service has this
- * project. */
+/*
+ * Returns true if the task named in the query is on the drone that has signed the request, and uses the
+ * requested project. For an instance with data, the project of its service counts, too. Fills in `task`.
+ */
 static bool find_own_task(const struct hive_request *request, const struct fsm *fsm, struct fsm_task *task)
 {
     const char *id = hive_request_query(request, "task"), *name = hive_request_drone(request);
@@ -273,6 +295,7 @@ static bool find_own_task(const struct hive_request *request, const struct fsm *
     return has_project(task, id_of(request));
 }
 
+/* Answers a download with a project's index, or with one of its pieces if `is_piece` is true. */
 static void answer_with(struct hive_request *request, const struct queen_answer *answer, bool is_piece)
 {
     const struct node *node = hive_request_context(request);

@@ -5,7 +5,10 @@
 #include "hive/json.h"
 #include "state/tasks.h"
 
-/* How far drones have come with fetching, as seen from their requests. Tasks can displace each other. */
+/*
+ * How far drones have come with fetching the files of tasks, as seen from their requests. The table is small,
+ * so the record of one task can displace that of another.
+ */
 struct project_fetches {
     struct project_fetch {
         uint64_t task;
@@ -14,13 +17,18 @@ struct project_fetches {
     char explanation[64];
 };
 
-/* Why a task, or an instance of this service, has not started, if that is because of its project; or NULL.
- * Valid until the next call. */
+/*
+ * Returns a text that says that the task, or an instance of this service, waits for the files of its project.
+ * Returns NULL if it does not. The text is valid until the next call.
+ */
 const char *projects_explain_wait(struct project_fetches *fetches, const struct fsm *fsm,
                                   const struct fsm_task *task);
 
-/* The text of a checked specification, as the state needs it (FSM_PROJECT_PREFIX). Equal documents have equal
- * texts. Owned by the caller. */
+/*
+ * Returns a checked description as the JSON text that the state stores: with its project first
+ * (FSM_PROJECT_PREFIX), and the other members sorted, so that equal documents have equal texts. The caller
+ * frees the text.
+ */
 char *projects_print_spec(const cJSON *spec);
 
 #endif

@@ -22,7 +22,7 @@
 #include "scheduler/publisher.h"
 #include "scheduler/schedules.h"
 
-/* The text of the task, or its command line, for the caller to free. */
+/* Returns the text of a text task, or the command line of a program. The caller frees the result. */
 static char *describe_work(const struct fsm_task *task)
 {
     struct hive_buffer line = {0};
@@ -35,14 +35,17 @@ static char *describe_work(const struct fsm_task *task)
     return hive_buffer_take(&line);
 }
 
-/* When it is run again, if it waits for that, or 0. The only time that lies in the future. */
+/*
+ * Returns the time on the wall clock at which a task that waits for its restart runs again, or 0 if it does
+ * not wait. This is the only time of a task that lies in the future.
+ */
 static int64_t restart_time(const struct fsm_task *task, const struct answer_clock *clock)
 {
     int64_t time_ms = task->not_before_ms + clock->ahead_ms;
     return task->state == FSM_TASK_PENDING && task->not_before_ms && time_ms > clock->now_ms ? time_ms : 0;
 }
 
-/* Also before it begins again, perhaps on another drone. */
+/* Returns true if the task is being stopped, either for good or to begin again, perhaps on another drone. */
 static bool is_being_stopped(const struct fsm_task *task)
 {
     return (task->is_stopping || task->is_moving) && !fsm_task_is_finished(task->state);
@@ -60,7 +63,7 @@ static void take_outcome(const struct fsm_task_event *event, void *context)
         document->last_outcome = fsm_task_state_name(event->state);
 }
 
-/* The fields that tasks of the kind "text" do not have. */
+/* Fills in the fields of a task's document that only programs have, and tasks of the kind "text" do not. */
 static void fill_program(struct hive_task *document, const struct fsm_task *task,
                          const struct answer_clock *clock)
 {
@@ -99,7 +102,7 @@ static void fill_service(struct hive_task *document, const struct fsm *fsm, cons
     document->rolled_back_from = (int)task->rolled_back_from;
 }
 
-/* `service_id` holds a text of the document. */
+/* Fills in the fields of an instance's document. The document points into `service_id` afterwards. */
 static void fill_instance(struct hive_task *document, const struct fsm *fsm, const struct fsm_task *task,
                           char service_id[HIVE_ID_BYTES])
 {
@@ -111,7 +114,9 @@ static void fill_instance(struct hive_task *document, const struct fsm *fsm, con
         fsm_task_get(fsm, task->service, &service) && task->changed_index != service.changed_index;
 }
 
-/* `run_id` and `problem` hold texts of the document. */
+/*
+ * Fills in the fields of a schedule's document. The document points into `run_id` and `problem` afterwards.
+ */
 static void fill_schedule(struct hive_task *document, const struct fsm *fsm, const struct fsm_task *task,
                           const struct answer_clock *clock, char run_id[HIVE_ID_BYTES],
                           struct hive_error *problem)
@@ -145,7 +150,9 @@ static bool add_usage(const struct fsm_task *task, void *context)
     return true;
 }
 
-/* NULL: not known. */
+/*
+ * Returns the resources that a task or a service's instances use, as a new JSON object, or NULL if unknown.
+ */
 static cJSON *usage_of(const struct node *node, const struct fsm *fsm, const struct fsm_task *task)
 {
     struct usage_sum sum = {.controller = node->controller};
@@ -156,7 +163,10 @@ static cJSON *usage_of(const struct node *node, const struct fsm *fsm, const str
     return sum.usage.has_cpu ? hive_usage_json(&sum.usage) : NULL;
 }
 
-/* Appends the fields of a task, without braces. `document` has those that are not in the replicated state. */
+/*
+ * Appends the JSON fields of a task, without braces. `document` must already have the fields that are not in
+ * the replicated state; see observe.
+ */
 static void append_task(struct hive_buffer *json, const struct node *node, const struct fsm *fsm,
                         const struct fsm_task *task, const struct answer_clock *clock,
                         struct hive_task document)
@@ -263,7 +273,7 @@ static bool lacks_instances(const struct fsm_task *task)
     return task->state == FSM_TASK_SERVICE && task->instances < task->replicas;
 }
 
-/* Why the task does not run yet, or NULL. */
+/* Returns a text that says why the task does not run yet, or NULL if no reason is known. */
 static const char *explain_waiting(const struct node *node, const struct fsm_task *task,
                                    const struct answer_clock *clock)
 {
@@ -289,7 +299,10 @@ static const char *explain_waiting(const struct node *node, const struct fsm_tas
     return is_container ? "its container has not started yet: perhaps the image is being pulled" : NULL;
 }
 
-/* The fields that only the leader knows. `progress` holds a text of the document. */
+/*
+ * Returns a document with the fields of a task that only the leader knows, such as its progress and
+ * shortfall. `must_explain` adds why the task waits. The document points into `progress`.
+ */
 static struct hive_task observe(const struct node *node, const struct fsm_task *task,
                                 const struct answer_clock *clock, bool must_explain,
                                 struct service_progress *progress)
@@ -311,7 +324,7 @@ static struct hive_task observe(const struct node *node, const struct fsm_task *
     };
 }
 
-/* Waiting tasks of a page that get their reason: finding one takes a look at every drone. */
+/* The most waiting tasks on a page that get their reason, since finding one visits every drone. */
 #define EXPLAINED_TASKS 50
 
 struct page {
@@ -321,10 +334,10 @@ struct page {
     struct answer_clock clock;
     int64_t left;
     int explained;
-    /* Bytes of specifications: reading them takes time, even if the page shows little of them. */
+    /* The bytes of descriptions read so far. Reading takes time, even if the page shows little of them. */
     size_t read;
-    const char *name;          /* of the tasks to list; NULL: any */
-    enum fsm_task_state state; /* the same; 0: any */
+    const char *name;          /* the name of the tasks to list, or NULL for any */
+    enum fsm_task_state state; /* the state of the tasks to list, or 0 for any */
     uint64_t after;
     uint64_t last; /* number of the last task on the page */
     bool has_more;

@@ -14,9 +14,12 @@
 #include "hive/memory.h"
 #include "supervisor/terms.h"
 
-#define PIPE_POLL_MS 2 /* if tar is slower than the client */
+#define PIPE_POLL_MS 2 /* the interval of checks for more output if tar is slower than the client */
 
-/* These two answer the request if they return NULL. */
+/*
+ * Returns the set of this drone's transfers. Answers with an error and returns NULL if the node keeps no
+ * data, or the request lacks the pass that it needs.
+ */
 static struct transfers *find_all(struct hive_request *request, const struct node *node)
 {
     struct transfers *transfers = node->drone ? drone_transfers(node->drone) : NULL;
@@ -26,6 +29,7 @@ static struct transfers *find_all(struct hive_request *request, const struct nod
     return transfers && drone_tasks_check_pass(request, node) ? transfers : NULL;
 }
 
+/* Returns the transfer that the request's path names. Otherwise answers with an error and returns NULL. */
 static struct transfer *find(struct hive_request *request, const struct node *node)
 {
     struct transfers *transfers = find_all(request, node);
@@ -161,6 +165,10 @@ void handle_get_archive(struct hive_request *request, void *context)
     hive_request_reply_stream(request, 200, "application/octet-stream", &source, &download->stream);
 }
 
+/*
+ * Reads a part of an archive and its offset from the request, and decrypts the part if the request is signed.
+ * Returns 0, or a negative errno and a message.
+ */
 static int read_part(const struct hive_request *request, struct transfer_part *part, struct hive_error *error)
 {
     size_t bytes;

@@ -5,15 +5,17 @@
 #include "api/node.h"
 #include "base/usage.h"
 
-/* Measures until node_usage_stop, which is also allowed without a start. */
+/* Starts to measure the node's use of processor, memory and disk at regular intervals. */
 void node_usage_start(struct node *node);
+/* Stops the measurements. It may be called without node_usage_start. */
 void node_usage_stop(struct node *node);
 
-/* Appends the latest figures as a field, unless the node does not measure. */
+/* Appends the node's latest usage figures as a JSON field. Appends nothing if the node does not measure. */
 void node_usage_append(const struct node *node, struct hive_buffer *json);
 
-/* Of this process, now. */
+/* Returns the processor time that this process has used so far, in seconds. */
 double node_usage_cpu_s(void);
+/* Returns the resident memory of this process, or 0 if it is unknown. */
 int64_t node_usage_memory_bytes(void);
 
 #endif

@@ -47,7 +47,7 @@ void watch_feed_finish(struct watch_feed *feed)
     hive_buffer_finish(&feed->text);
 }
 
-/* True if `key` was listed already. */
+/* Returns true if the listing has already passed `key`, which means that the key is not after the cursor. */
 static bool is_listed(const struct watch_feed *feed, struct fsm_bytes key)
 {
     size_t shorter = key.size < feed->cursor.size ? key.size : feed->cursor.size;
@@ -85,7 +85,10 @@ static bool add_event(const struct watch_event *event, void *context)
     return true;
 }
 
-/* Sends the page, once the keys before it are up to date with its index. */
+/*
+ * Moves the waiting page of a listing into the text for the client, and ends the listing after its last page.
+ * The keys before the page must be up to date with the page's index.
+ */
 static void send_page(struct watch_feed *feed)
 {
     hive_buffer_append(&feed->text, feed->page.data, feed->page.size);
@@ -105,6 +108,7 @@ static void send_page(struct watch_feed *feed)
                        feed->after, feed->after);
 }
 
+/* Tells the client with the event "too-old" that it has missed changes, and begins the listing again. */
 static void restart_listing(struct watch_feed *feed, uint64_t oldest)
 {
     struct hive_buffer text = feed->text;
