@@ -1,4 +1,7 @@
-/* Expansion follows Docker Compose: tests/system/tasks/test_env_files.py compares the two. */
+/*
+ * Reads files of environment variables. Expansion follows Docker Compose, and
+ * tests/system/tasks/test_env_files.py compares the two.
+ */
 #include "description/env_file.h"
 
 #include <ctype.h>
@@ -10,7 +13,7 @@
 #include "hive/file.h"
 #include "hive/memory.h"
 
-/* Of a file, and of all its values after expansion. */
+/* The limit for the size of a file, and for all its values after expansion. */
 #define FILE_BYTES      ((size_t)1024 * 1024)
 #define DEPTH           16
 #define NAME_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
@@ -21,7 +24,7 @@ struct parser {
     struct hive_lines lines;
     struct hive_assignment line;
     bool has_carriage_returns;
-    struct hive_buffer value;         /* expanded */
+    struct hive_buffer value;         /* the present value after expansion */
     struct hive_buffer plain, quoted; /* see struct env_ports */
     size_t earlier_bytes;
     struct hive_error *error;
@@ -35,12 +38,16 @@ static void warn(const struct parser *parser, const char *cause)
     free(message);
 }
 
+/* Returns the length of the variable name at the beginning of `text`, or 0 if no name begins there. */
 static size_t name_bytes(const char *text)
 {
     return isdigit((unsigned char)*text) ? 0 : strspn(text, NAME_CHARACTERS);
 }
 
-/* As in Compose, the variables of this process take precedence. */
+/*
+ * Returns the value of the variable whose name begins `text`, or NULL if it is not set. As in Compose, the
+ * environment of this process takes precedence over the variables read so far.
+ */
 static const char *look_up(const struct parser *parser, const char *text)
 {
     char *name = hive_memdup(text, name_bytes(text));
@@ -51,7 +58,10 @@ static const char *look_up(const struct parser *parser, const char *text)
     return value;
 }
 
-/* True if the text begins with a name that only the drone can replace. */
+/*
+ * Returns true if `text` begins with the name of a variable that only the drone can replace: HIVE_DATA, or a
+ * PORT_ variable that is not set here.
+ */
 static bool is_for_drone(const struct parser *parser, const char *text)
 {
     size_t bytes = name_bytes(text);
@@ -65,6 +75,7 @@ static bool is_escape(const struct parser *parser, const char *at)
     return *parser->line.start == '"' && *at == '\\' && hive_assignment_escape(at[1]);
 }
 
+/* Returns true if `at` points to a '$' that expansion would replace: "$$", "${" or the start of "$NAME". */
 static bool is_reference(const struct parser *parser, const char *at)
 {
     return *at == '$' && (at[1] == '$' || at[1] == '{' || name_bytes(at + 1)) &&
@@ -73,6 +84,7 @@ static bool is_reference(const struct parser *parser, const char *at)
 
 /* ---- ports ---- */
 
+/* Records the $PORT_NAME that begins at `at`, if there is one, as a plain port of the present value. */
 static void note_port(struct parser *parser, const char *at)
 {
     if (strncmp(at, "$PORT_", strlen("$PORT_")) == 0)
@@ -142,7 +154,11 @@ static const char *find_closing_brace(const char *at, const char *end)
     return NULL;
 }
 
-/* What is between the braces: NAME, or NAME with an optional ':', one of "-+?", and a text. */
+/*
+ * Expands the text between the braces of ${...}, from `name` to `end`, and appends the result to the parser's
+ * value. The text is NAME, or NAME followed by an optional ':', one of "-+?", and another text. Returns 0, or
+ * -EINVAL and a message.
+ */
 static int expand_braces(struct parser *parser, const char *name, const char *end, int depth)
 {
     int bytes = (int)name_bytes(name);
@@ -163,6 +179,10 @@ static int expand_braces(struct parser *parser, const char *name, const char *en
     return 0;
 }
 
+/*
+ * Appends the text from `at` to `end` to the parser's value, with escapes and variables replaced. Returns 0,
+ * or -EINVAL and a message.
+ */
 static int expand(struct parser *parser, const char *at, const char *end, int depth)
 {
     if (depth > DEPTH)
@@ -194,6 +214,7 @@ static int expand(struct parser *parser, const char *at, const char *end, int de
 
 /* ---- differences from Compose ---- */
 
+/* Warns of everything in the present value that Docker Compose would read differently. */
 static void compare_value(const struct parser *parser)
 {
     const struct hive_assignment *line = &parser->line;
@@ -218,7 +239,7 @@ static void compare_value(const struct parser *parser)
         warn(parser, "has lines that end with LF alone, unlike in Compose: write \\r to keep a CR");
 }
 
-/* The spaces of Unicode that Compose drops, and base/text.h does not. */
+/* Returns true if the value begins or ends with a Unicode space that Compose drops and base/text.h keeps. */
 static bool has_rare_blank_at_an_end(const char *value)
 {
     static const char *const blanks[] = {"\xc2\x85", "\u1680", "\u2000", "\u2001", "\u2002",
@@ -234,7 +255,7 @@ static bool has_rare_blank_at_an_end(const char *value)
     return false;
 }
 
-/* What is around a value without quotes. */
+/* Warns if Compose would read the blanks or the comment around an unquoted value differently. */
 static void compare_margins(const struct parser *parser)
 {
     const struct hive_assignment *line = &parser->line;
@@ -246,7 +267,10 @@ static void compare_margins(const struct parser *parser)
         warn(parser, "has unusual blanks around its value: remove them, or put the value in quotes");
 }
 
-/* In UTF-16, a NUL follows. */
+/*
+ * Returns true if the content has a carriage return that is no part of a CRLF. One that is followed by a NUL
+ * does not count, since that is normal in UTF-16.
+ */
 static bool has_lone_carriage_return(const struct hive_buffer *content)
 {
     for (size_t i = 1; i < content->size; i++)
@@ -257,7 +281,10 @@ static bool has_lone_carriage_return(const struct hive_buffer *content)
 
 /* ---- the file ---- */
 
-/* Returns as hive_assignments_next. */
+/*
+ * Reads the next assignment into the parser, and warns of a comment that begins with ';'. Returns a positive
+ * number if there was an assignment, 0 at the end of the file, or a negative errno.
+ */
 static int read_line(struct parser *parser)
 {
     int result = hive_assignments_next(&parser->lines, &parser->line, parser->error);

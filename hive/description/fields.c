@@ -1,5 +1,7 @@
-/* Checks and reads JSON by the table. Unknown fields are refused: a program that ran without a limit that its
- * user has set would be a surprise. */
+/*
+ * Checks and reads the JSON description of a program by the table of fields. Unknown fields are refused,
+ * since a program must not run without a limit that its user has set.
+ */
 #include "description/fields.h"
 
 #include <errno.h>
@@ -22,7 +24,7 @@ const char *field_update_option(const struct field *field)
     return field->update_option ? field->update_option : field->option;
 }
 
-/* True if it is a part of "exec" or "container". */
+/* Returns true if the field belongs inside the JSON object "exec" or "container". */
 static bool field_is_of_program(const struct field *field)
 {
     return !(field->traits & (FIELD_OF_REQUEST | FIELD_OF_CLIENT));
@@ -57,6 +59,7 @@ static bool is_allowed(const struct field *field, bool is_container)
     return field && field_is_of_program(field) && (is_container || !(field->traits & FIELD_OF_CONTAINERS));
 }
 
+/* Sets `error` to a hint for an unknown field, such as the nearest known name, and returns -EINVAL. */
 static int refuse_name(const char *name, bool is_container, struct hive_error *error)
 {
     struct hive_nearest nearest = {.typed = name};
@@ -100,7 +103,10 @@ static int read_choice(const struct field *field, const cJSON *value, int64_t *i
     return -EINVAL;
 }
 
-/* Times are rounded; CPUs are rounded down, so that three thirds fit into one. */
+/*
+ * Reads a JSON number of seconds or CPUs as thousandths. Times are rounded, and CPUs are rounded down, so
+ * that three thirds fit into one. Returns 0, or -EINVAL and a message if the value is out of range.
+ */
 static int read_thousandths(const struct field *field, const cJSON *value, int64_t *number,
                             struct hive_error *error)
 {

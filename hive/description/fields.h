@@ -7,22 +7,27 @@
 
 #define FIELDS_MAX 64
 
-/* Nodes refuse a field that is newer than they are; scheduler/policy.h keeps it from them. */
+/*
+ * The release that added a field. Nodes refuse a field that is newer than they are, so scheduler/policy.h
+ * keeps such tasks from them.
+ */
 enum release { RELEASE_1_0, RELEASE_1_1, RELEASE_1_2, RELEASE_1_3, RELEASE_NEWEST = RELEASE_1_3 };
 
-/* What a field is in JSON; and the type of its member in struct exec_spec. */
+/*
+ * The type of a field. Each comment gives its type in JSON, and then that of its member in struct exec_spec.
+ */
 enum field_type {
     FIELD_FLAG,      /* boolean; bool */
     FIELD_TEXT,      /* string; const char * */
     FIELD_CHOICE,    /* one of `choices`; its index as int64_t */
     FIELD_COUNT,     /* whole number; int64_t */
-    FIELD_MEGABYTES, /* the same */
+    FIELD_MEGABYTES, /* whole number; int64_t */
     FIELD_TIME,      /* seconds; int64_t milliseconds */
     FIELD_CPUS,      /* number; int64_t thousandths */
     /* The member of all others is a const cJSON *. */
     FIELD_PORT, /* a name or a number */
     FIELD_LIST, /* array of strings */
-    FIELD_SET,  /* the same, which clients sort */
+    FIELD_SET,  /* array of strings, which clients sort */
     FIELD_MAP,  /* object */
     FIELD_FILES /* array of objects */
 };
@@ -32,8 +37,8 @@ enum field_trait {
     FIELD_OF_CLIENT = 1 << 1,     /* it is not sent, but changes other fields */
     FIELD_OF_CONTAINERS = 1 << 2, /* "exec" cannot have it */
     FIELD_FOR_ENGINE = 1 << 3,    /* for a container, the engine gets it instead of the supervisor */
-    FIELD_OF_SERVICES = 1 << 4,   /* in an application file */
-    FIELD_OF_JOBS = 1 << 5,       /* the same */
+    FIELD_OF_SERVICES = 1 << 4,   /* in an application file, only services have it */
+    FIELD_OF_JOBS = 1 << 5,       /* in an application file, only jobs have it */
     FIELD_OF_RUN = 1 << 6,        /* hive update does not have the option */
     FIELD_FIXED = 1 << 7,         /* no update removes it */
     FIELD_GROWS = 1 << 8,         /* an update adds to the old items instead of replacing them */
@@ -45,49 +50,58 @@ enum field_trait {
 };
 
 struct field {
-    /* In JSON, on the command line, and in an application file, in which "a.b" is the key b below a. The last
-     * two may be NULL. */
+    /*
+     * The field's name in JSON, its option on the command line, and its key in an application file, where
+     * "a.b" is the key b below a. The option and the key may be NULL.
+     */
     const char *name, *option, *key;
     enum field_type type;
     enum release since;
     unsigned traits;
-    /* The offset in struct exec_spec; 0: it has no member. */
+    /* The offset of the field's member in struct exec_spec, or 0 if it has none. */
     size_t member;
-    /* In the unit of the member. `preset` is its value without the field. */
+    /* The allowed range, and the member's value if the field is absent, all in the unit of the member. */
     int64_t min, max, preset;
     const char *const *choices;
-    /* As in struct hive_option. */
+    /* The short option and the texts for help and completion, as in struct hive_option. */
     char letter;
     const char *argument, *group, *completion, *help;
     /* These replace `option` and `help` for hive update, or are NULL. */
     const char *update_option, *update_help;
 };
 
-/* Ends with a row without a name. A field comes after those that it needs. */
+/* All fields, ending with a row without a name. A field comes after the fields that it needs. */
 extern const struct field field_table[];
 
-/* By its name in JSON; or NULL. */
+/* Returns the field that has this name in JSON, or NULL if there is none. */
 const struct field *field_find(const char *name);
 
-/* Its option in hive update; or NULL. */
+/* Returns the name of the field's option in hive update, or NULL if hive update has no such option. */
 const char *field_update_option(const struct field *field);
 
-/* How many fields with this trait the program has. A flag that is false does not count. */
+/* Returns how many fields with this trait the program has. A flag that is false does not count. */
 int fields_count(const cJSON *program, enum field_trait trait);
 
-/* The first release that knows all fields of the program. */
+/* Returns the first release that knows all fields of the program. */
 enum release fields_release(const cJSON *program);
 
-/* 0, or -EINVAL if the program has a field twice, or an unknown one. */
+/*
+ * Checks the names of a program's fields. Returns 0, or -EINVAL and a message if a field is unknown or
+ * appears twice.
+ */
 int fields_check_names(const cJSON *program, bool is_container, struct hive_error *error);
 
-/* Sets the members, which refer to the document. 0, or -EINVAL and a message that names a field with a wrong
- * type or range. exec_spec_read also checks contents and combinations. */
 struct exec_spec;
+/*
+ * Fills in `spec` from the program's JSON, into which its members then point. Returns 0, or -EINVAL and a
+ * message that names a field with a wrong type or range. exec_spec_read also checks contents and
+ * combinations.
+ */
 int fields_read(const cJSON *program, struct exec_spec *spec, struct hive_error *error);
 
-/* Prints the table as JSON, for share/tools/update-schemas and the tests. */
+/* The option with which the program calls fields_print. */
 #define FIELDS_PRINT_OPTION "--generate-fields"
+/* Prints the table of fields as JSON, for share/tools/update-schemas and the tests. */
 void fields_print(void);
 
 #endif
