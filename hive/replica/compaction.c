@@ -9,11 +9,13 @@
 /* With little space on the disk, a snapshot is taken after this many bytes of commands. */
 #define LOW_SPACE_BYTES (8L * 1024 * 1024)
 
-/* Size of an entry in the log, without its command. */
+/* The size of an entry in the log, without its command. */
 #define ENTRY_BYTES 32
 
-/* At this interval, a queen releases log that is no longer needed. It is quiet if the log has grown by less
- * than QUIET_BYTES meanwhile, and then keeps little more than QUIET_LOG_BYTES. */
+/*
+ * At the interval RELEASE_MS, a queen drops log entries that are no longer needed. It counts as quiet if the
+ * log has grown by less than QUIET_BYTES meanwhile, and then keeps little more than QUIET_LOG_BYTES.
+ */
 #define RELEASE_MS      10000
 #define QUIET_BYTES     (256L * 1024)
 #define QUIET_LOG_BYTES (4L * 1024 * 1024)
@@ -22,11 +24,16 @@
 
 /* ---- when a snapshot is due ---- */
 
+/* Returns true if the disk has room for `bytes` besides its reserve, or its free space is unknown. */
 static bool has_room(const struct compaction_facts *facts, uint64_t bytes)
 {
     return facts->free_bytes < 0 || (uint64_t)facts->free_bytes >= bytes + HIVE_DISK_RESERVE_BYTES;
 }
 
+/*
+ * Returns the limit on the log that is reached, or COMPACTION_NOT_DUE. `is_low` means that disk space is
+ * short.
+ */
 static enum compaction_reason reached_limit(const struct replica_config *config,
                                             const struct compaction_facts *facts, bool is_low)
 {
@@ -90,6 +97,7 @@ static void retry_later(struct replica *replica)
     replica->snapshot.retry_ms = replica->now_ms + delay_ms;
 }
 
+/* Begins a snapshot at the applied index. If its file cannot be begun, schedules another attempt. */
 static void begin(struct replica *replica)
 {
     struct raft_snapshot *current = &replica->snapshot.current;
@@ -177,8 +185,10 @@ bool replica_snapshot_more(struct replica *replica, int64_t now_ms, size_t bytes
     return has_more;
 }
 
-/* The last entry that all followers have, except those that have not replied for `grace_ms` longer than an
- * election timeout. */
+/*
+ * Returns the index of the last entry that all followers have. Followers that have not replied for `grace_ms`
+ * longer than an election timeout are left out. If this queen does not lead, returns its own last index.
+ */
 static raft_index lowest_match(const struct replica *replica, int64_t grace_ms)
 {
     struct raft_peer_status peers[HIVE_QUEENS];
@@ -193,9 +203,11 @@ static raft_index lowest_match(const struct replica *replica, int64_t grace_ms)
     return lowest;
 }
 
-/* Returns the first log entry to keep behind a snapshot at `index`, for followers that are a little behind.
- * More stays for one that is catching up, or getting an older snapshot: otherwise it would need the next
- * snapshot as soon as it has this one, and with many writes it would never catch up. */
+/*
+ * Returns the first log entry to keep behind a snapshot at `index`, for followers that are a little behind.
+ * More entries stay for a follower that is catching up or is receiving an older snapshot. Otherwise it would
+ * need the next snapshot as soon as it has this one, and with many writes it would never catch up.
+ */
 static raft_index first_to_keep(const struct replica *replica, raft_index index, uint64_t trailing_bytes,
                                 int64_t grace_ms)
 {
@@ -294,8 +306,11 @@ void replica_set_disk(struct replica *replica, int64_t now_ms, int64_t free_byte
     bool has_room_again = !is_full && replica->is_disk_full;
     replica->is_disk_full = is_full;
     replica->free_bytes = free_bytes;
-    /* So that the log before it can be removed; or to replace one that has failed. But that one may have
-     * filled the disk itself, and made room again when it was removed: then its delay applies. */
+    /*
+     * When the disk becomes full, a snapshot lets the log before it be removed. When there is room again, a
+     * snapshot replaces one that has failed. But the failed one may have filled the disk itself, and made
+     * room again when it was removed; then its delay applies.
+     */
     bool has_more_room = has_room_again && free_bytes > replica->snapshot.free_bytes + LOW_SPACE_BYTES;
     if (replica->snapshot.retry_ms > 0 ? has_more_room : has_become_full)
         replica_snapshot(replica, now_ms);
