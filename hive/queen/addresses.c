@@ -22,9 +22,9 @@ struct addresses {
     char own[HIVE_ADDRESS_BYTES];
     const char *token;
     struct hive_http_client *client;
-    /* The queens of the options. */
+    /* The addresses of the queens that the options name. */
     struct hive_strings given;
-    /* The newest list of members that another one has reported during this search. */
+    /* The newest list of members that another queen has reported during this search. */
     struct raft_configuration reported;
     size_t unanswered;
     int64_t search_ms; /* monotonic */
@@ -32,7 +32,10 @@ struct addresses {
 
 /* ---- the leader ---- */
 
-/* A change that fails is proposed again in the next round. */
+/*
+ * Proposes a new address for the first member that the leader reaches at another address than the recorded
+ * one. A change that fails is proposed again in the next round.
+ */
 static void correct_members(const struct addresses *addresses, const struct raft_configuration *members)
 {
     for (size_t i = 0; i < members->count; i++) {
@@ -86,6 +89,7 @@ static void ask(struct addresses *addresses, const char *address)
     free(url);
 }
 
+/* Requests the list of members from every queen whose address is known, to find the others' new addresses. */
 static void search(struct addresses *addresses, const struct raft_configuration *members)
 {
     struct hive_strings list = {0};

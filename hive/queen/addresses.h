@@ -12,10 +12,17 @@
 
 struct addresses;
 
-/* Copies the lists of `config`. Its token and faults must outlive the result, like the queen. */
+/*
+ * Starts the timer that corrects the members' addresses while the queen leads, and searches for the other
+ * queens while it has no leader. Copies the lists of `config`. The queen, and the token and faults of
+ * `config`, must outlive the result.
+ */
 struct addresses *addresses_start(struct queen *queen, const struct queen_config *config);
 
-/* Call it before queen_stop. The memory is released when the loop has run. NULL is allowed. */
+/*
+ * Stops the timer and the requests. It must be called before queen_stop, and the memory is released when the
+ * loop has run again. `addresses` may be NULL.
+ */
 void addresses_stop(struct addresses *addresses);
 
 #endif

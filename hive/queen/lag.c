@@ -13,6 +13,7 @@ static const struct lag_follower *find(const struct lag *lag, raft_id id)
     return NULL;
 }
 
+/* Returns the follower's next record, from its previous one (or NULL) and its status in the new sample. */
 static struct lag_follower judge(const struct lag_follower *before, const struct raft_peer_status *peer,
                                  const struct lag_sample *sample)
 {

@@ -13,14 +13,14 @@
 
 struct lag_follower {
     raft_id id;
-    /* The index that it has to reach, and since when. */
+    /* The index that the follower has to reach, and the time at which that goal was set. */
     raft_index goal;
     int64_t since_ms;
-    /* It has missed a time limit, and has not met one since. */
+    /* True if the follower has missed a time limit, and has not met one since. */
     bool is_behind;
 };
 
-/* Zeroed at first. */
+/* The records of all followers. It must be zeroed at first. */
 struct lag {
     struct lag_follower followers[HIVE_QUEENS];
     size_t count;
@@ -29,12 +29,15 @@ struct lag {
 struct lag_sample {
     int64_t now_ms, limit_ms;
     raft_index commit;
-    /* None if this queen does not lead. */
+    /* The status of each follower. There are none if this queen does not lead. */
     struct raft_peer_status peers[HIVE_QUEENS];
     size_t peer_count;
 };
 
-/* Call this several times within the limit. */
+/*
+ * Updates from a new sample which followers are behind. It must be called several times within the time
+ * limit.
+ */
 void lag_update(struct lag *lag, const struct lag_sample *sample);
 
 bool lag_is_behind(const struct lag *lag, raft_id id);

@@ -1,4 +1,7 @@
-/* Proposes one sweep at a time, and only if it would free something, so an idle cluster writes nothing. */
+/*
+ * A sweep is a command that frees one unneeded project. The sweeper proposes one at a time, and only if it
+ * would free something, so an idle cluster writes nothing.
+ */
 #include "queen/sweeper.h"
 
 #include <sys/param.h>
@@ -8,7 +11,10 @@
 #include "state/projects.h"
 
 #define LOOK_MS 10000U
-/* Longer than a client waits for one piece, so that no upload displaces another one. */
+/*
+ * How long unused projects are kept if room is short. It is longer than a client waits for one piece, so that
+ * no upload displaces another one.
+ */
 #define SHORT_KEEP_MS 30000U
 
 struct sweeper {
@@ -29,19 +35,26 @@ static void on_swept(const struct queen_answer *answer, void *context)
         sweep(sweeper, false);
 }
 
-/* What is only kept for restarts must not take the room of keys or of an upload. */
+/*
+ * Returns true if the store is more than half full, or lacks the room that an upload wants. Projects that are
+ * only kept for restarts must then give way to keys and uploads.
+ */
 static bool needs_room(const struct sweeper *sweeper)
 {
     uint64_t room = MAX(sweeper->wanted_bytes, sweeper->max_store_bytes / 2);
     return fsm_store_bytes(queen_state(sweeper->queen)) + room > sweeper->max_store_bytes;
 }
 
+/* Returns the present time on the clock of the replicated state. */
 static int64_t stamp_of(const struct sweeper *sweeper)
 {
     return hive_clock_monotonic_ms() + queen_clock_offset_ms(sweeper->queen);
 }
 
-/* Old revisions must not be the reason for the warning "quota", or take the last room for keys. */
+/*
+ * Returns true if the projects of old revisions should be freed, because they alone cause the warning "quota"
+ * or because the store has almost no room left for keys.
+ */
 static bool revisions_crowd(const struct sweeper *sweeper)
 {
     const struct fsm *fsm = queen_state(sweeper->queen);
@@ -52,7 +65,10 @@ static bool revisions_crowd(const struct sweeper *sweeper)
     return spare_bytes && (bytes - spare_bytes <= warned || bytes > most - most / 20);
 }
 
-/* True if a sweep is under way. `is_full`: the store has refused a part of an upload. */
+/*
+ * Proposes a sweep if this queen leads and a project can be freed. Returns true if a sweep is under way.
+ * `is_full` means that the store has refused a part of an upload, so any spare revision may lose its project.
+ */
 static bool sweep(struct sweeper *sweeper, bool is_full)
 {
     raft_term term;

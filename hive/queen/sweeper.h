@@ -7,22 +7,32 @@
 
 struct sweeper;
 
-/* A project is kept for `keep_ms` after the end of its last task, but only while the store has at most half
- * of `max_store_bytes` (0: of the default). */
+/*
+ * Starts to free unneeded projects at regular intervals. A project is kept for `keep_ms` after the end of its
+ * last task, but only while the store has at most half of `max_store_bytes`. If that is 0, the default size
+ * of the store is used.
+ */
 struct sweeper *sweeper_start(uv_loop_t *loop, struct queen *queen, uint32_t keep_ms,
                               uint64_t max_store_bytes);
 
-/* Frees unused projects early, until the store has room for so many more bytes. False: there are none. */
+/*
+ * Starts to free unused projects early, until the store has room for `bytes` more. Returns false if there is
+ * nothing to free.
+ */
 bool sweeper_make_room(struct sweeper *sweeper, uint64_t bytes);
 
-/* What the projects of old revisions could give up. */
+/* Returns the bytes that freeing the projects of old revisions could gain. */
 uint64_t sweeper_spare_bytes(const struct sweeper *sweeper);
 
-/* Frees an unused project early, or else that of the oldest revision. False: there is none. */
+/*
+ * Starts to free an unused project early, or else the project of the oldest spare revision. Returns false if
+ * there is nothing to free.
+ */
 bool sweeper_free_one(struct sweeper *sweeper);
 
-/* Call the first before queen_stop, and the second after it. NULL is allowed. */
+/* Stops the sweeper from proposing sweeps. It must be called before queen_stop. `sweeper` may be NULL. */
 void sweeper_stop(struct sweeper *sweeper);
+/* Frees the sweeper. It must be called after queen_stop. `sweeper` may be NULL. */
 void sweeper_destroy(struct sweeper *sweeper);
 
 #endif

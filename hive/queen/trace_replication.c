@@ -1,6 +1,9 @@
-/* Events of replication. There are too many entries to report them all, so a queen reports the steps of only
- * one, the followed entry, which it recognizes by its key. A leader also reports how a peer catches up: a few
- * times in its term, so that a flapping link cannot displace the elections, and if it lacks that entry. */
+/*
+ * The events that show replication. There are too many entries to report them all, so a queen reports the
+ * steps of only one, the followed entry, which it recognizes by its key. A leader also reports how a peer
+ * catches up. It does so only a few times in its term, so that a flapping link cannot displace the events of
+ * elections, and whenever the peer lacks the followed entry.
+ */
 #include <string.h>
 
 #include "client/load.h"
@@ -12,6 +15,7 @@
 #define FOLLOWED_BYTES 128 /* larger commands are not searched for the key */
 #define CATCH_UPS      10
 
+/* Adds an event of this kind about the followed entry to the trace. `event` has the remaining fields. */
 static void add_step(struct trace *trace, enum hive_event_kind kind, raft_id peer, struct trace_event event)
 {
     event.kind = kind;
@@ -21,7 +25,10 @@ static void add_step(struct trace *trace, enum hive_event_kind kind, raft_id pee
     trace_add_event(trace, &event);
 }
 
-/* If more peers than there are places have come and gone in one term, the later ones share the last. */
+/*
+ * Returns the trace's record of the peer with this id, and assigns one if the peer has none. If more peers
+ * have come and gone in one term than there are records, the later ones share the last record.
+ */
 static struct trace_peer *peer_of(struct trace *trace, raft_id id)
 {
     struct trace_peer *peer = trace->peers;
@@ -31,7 +38,7 @@ static struct trace_peer *peer_of(struct trace *trace, raft_id id)
     return peer;
 }
 
-/* The number that the entry puts into the followed key; 0: it does something else. */
+/* Returns the number that the log entry puts into the followed key, or 0 if the entry does something else. */
 static uint64_t followed_value(const struct raft_entry *entry)
 {
     static const char key[] = LOAD_FOLLOWED_KEY;
@@ -69,7 +76,10 @@ void trace_replication_write(struct trace *trace, const struct raft *raft, const
     }
 }
 
-/* A leader sends the entry while it still writes its own copy, so followers can be faster. */
+/*
+ * Reports that the leader has stored the followed entry, once the entry is durable in its own log. A leader
+ * sends the entry while it still writes its own copy, so followers can be faster.
+ */
 void trace_replication_synced(struct trace *trace, const struct raft *raft)
 {
     raft_index followed = trace->followed.index;
@@ -104,7 +114,7 @@ void trace_replication_commit(struct trace *trace, const struct raft *raft)
     add_step(trace, HIVE_EVENT_COMMITTED, raft_leader(raft), (struct trace_event){0});
 }
 
-/* What the leader knows of that peer; its id is 0 if it is no member. */
+/* Returns the leader's status of the peer with this id. The result's id is 0 if that peer is no member. */
 static struct raft_peer_status status_of(const struct raft *raft, raft_id id)
 {
     struct raft_peer_status peers[HIVE_QUEENS];
@@ -115,7 +125,10 @@ static struct raft_peer_status status_of(const struct raft *raft, raft_id id)
     return (struct raft_peer_status){0};
 }
 
-/* The core has not processed the reply yet. */
+/*
+ * Adds the events that a follower's reply to AppendEntries shows: the follower is behind, has stored the
+ * followed entry, or has caught up. It must be called before the Raft core processes the reply.
+ */
 void trace_replication_reply(struct trace *trace, const struct raft *raft, const struct raft_message *reply)
 {
     const struct raft_append_entries_reply *result = &reply->append_entries_reply;
