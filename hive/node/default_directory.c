@@ -1,6 +1,8 @@
-/* A default directory is named after the node's first address, nodes/HOST_PORT. If the machine has a new
- * address, the node continues in the directory that it has left behind. That is not renamed, since programs
- * may be running in it. */
+/*
+ * Chooses the data directory of a node that has no --data-dir. A default directory is named after the node's
+ * first address, nodes/HOST_PORT. If the machine has a new address, the node continues in the directory that
+ * it has left behind. That directory is not renamed, since programs may be running in it.
+ */
 #include "node/default_directory.h"
 
 #include <arpa/inet.h>
@@ -38,6 +40,7 @@ static bool has_data_of(const char *directory, enum hive_mode mode)
            (file_exists_in(directory, "tls/node.pem") && !file_exists_in(directory, "tls/ca-key.pem"));
 }
 
+/* Returns true if the certificate authority saved in the directory is the one that the join token names. */
 static bool is_of_cluster(const char *directory, const struct hive_join_token *token)
 {
     char *authority, digest[HIVE_DIGEST_BYTES], *path = hive_format("%s/tls/ca.pem", directory);
@@ -48,7 +51,7 @@ static bool is_of_cluster(const char *directory, const struct hive_join_token *t
     return is_same;
 }
 
-/* True if the directory has the data of a stopped node that the same command could have started. */
+/* Returns true if the directory has the data of a stopped node that the same command could have started. */
 static bool fits(const struct node_config *config, const char *directory)
 {
     const struct identity *identity = config->identity;
@@ -62,7 +65,10 @@ static bool fits(const struct node_config *config, const char *directory)
            !is_locked(directory, "tasks/lock");
 }
 
-/* Names and loopback addresses do not change with the network. */
+/*
+ * Parses `text` into `address`, and returns true if it is an address that can change with the network: a
+ * numeric one that is not loopback. Host names and loopback addresses do not change.
+ */
 static bool can_change(const char *text, struct hive_address *address)
 {
     struct in6_addr number;
@@ -71,8 +77,11 @@ static bool can_change(const char *text, struct hive_address *address)
             inet_pton(AF_INET6, address->host, &number) == 1);
 }
 
-/* True if a node that has `own` now can have had the address in the name of this directory. Users can choose
- * between the addresses of a machine to run a node on each. */
+/*
+ * Returns true if a node that has the address `own` now can have had the address in the directory name
+ * `name`. If an option chose the address, other present addresses of this machine do not count, since users
+ * can run a node on each of them.
+ */
 static bool is_former_address(const char *name, const struct hive_address *own, bool is_address_chosen)
 {
     char text[HIVE_ADDRESS_BYTES], source[HIVE_ADDRESS_BYTES];
@@ -87,6 +96,7 @@ static bool is_former_address(const char *name, const struct hive_address *own, 
     return !is_still_here || !is_address_chosen;
 }
 
+/* Appends to `found` the directories below `nodes` that this node can have used under an earlier address. */
 static void find_former(const struct node_config *config, const char *nodes, bool is_address_chosen,
                         struct hive_strings *found)
 {
@@ -135,7 +145,11 @@ static int choose(const struct node_config *config, const char *nodes, bool is_a
     return result;
 }
 
-/* Network file systems may have no locks. Any other error is left to the node's own lock. */
+/*
+ * Checks that files in the directory `nodes` can be locked, which network file systems may not support.
+ * Returns a negative errno and a message if they cannot, and otherwise 0. Any other error is left to the
+ * node's own lock.
+ */
 static int check_locks(const char *nodes, struct hive_error *error)
 {
     struct hive_error failure;

@@ -1,5 +1,7 @@
-/* Only in libhive: a server without HTTP/2, so that programs link libhive.a with the libraries that version
- * 1.1.0 needed. The other functions are not called after the first has returned NULL. */
+/*
+ * Stubs that leave HTTP/2 out of the server in libhive, so that programs link libhive.a with the libraries
+ * that version 1.1.0 needed. The other functions are never called, because http2_start returns NULL.
+ */
 #include <stdlib.h>
 
 #include "httpd/http2.h"

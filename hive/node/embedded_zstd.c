@@ -1,5 +1,7 @@
-/* Only in libhive: its functions of libzstd, which is loaded at their first use. So programs link libhive.a
- * with the libraries that version 1.1.0 needed. These names are not exported. */
+/*
+ * The functions of libzstd that libhive uses, as wrappers that load the library when they are called. So
+ * programs link libhive.a with the libraries that version 1.1.0 needed. These names are not exported.
+ */
 #include <dlfcn.h>
 #include <zstd.h>
 
@@ -8,6 +10,7 @@
 #define LIBRARY "libzstd.so.1"
 #define FAILURE ((size_t)-1) /* libzstd's generic error */
 
+/* Loads libzstd and returns its function of this name. Logs an error and returns NULL if that fails. */
 static void *find(const char *name)
 {
     void *library = dlopen(LIBRARY, RTLD_NOW | RTLD_NODELETE);

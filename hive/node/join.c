@@ -29,8 +29,11 @@ void join_own_host(const struct node_config *config, char host[HIVE_ADDRESS_BYTE
     snprintf(host, HIVE_ADDRESS_BYTES, "%s", address.host);
 }
 
-/* Gets the authority's certificate from one of the queens. Only the certificate whose digest was compared is
- * saved: this node will trust all that are in the file. -EACCES: it belongs to another cluster. */
+/*
+ * Fetches the certificate of the cluster's authority from the queen at `address`, checks it against the join
+ * token, and saves it. Only the certificate whose digest was compared is saved, since this node will trust
+ * all that are in the file. Returns -EACCES if the certificate belongs to another cluster.
+ */
 static int fetch_authority(const struct identity *identity, const char *address, struct hive_error *error)
 {
     struct hive_http_response response;
@@ -76,7 +79,10 @@ void join_list_known_queens(const struct node_config *config, struct hive_string
     drone_record_finish(&record);
 }
 
-/* The queens may be starting, too. */
+/*
+ * Fetches and saves the authority's certificate from any of the queens. It retries for JOIN_MS, since the
+ * queens may be starting, too. Returns 0, or a negative errno and a message.
+ */
 static int find_authority(const struct identity *identity, const struct node_config *config,
                           struct hive_error *error)
 {
@@ -97,7 +103,10 @@ static int find_authority(const struct identity *identity, const struct node_con
     return result;
 }
 
-/* Saves a string of the answer in a file. */
+/*
+ * Saves the string member `name` of `json` in the file at `path`. Returns 0, or a negative errno and a
+ * message.
+ */
 static int save_field(const cJSON *json, const char *name, const char *path, struct hive_error *error)
 {
     const char *text;
@@ -105,7 +114,10 @@ static int save_field(const cJSON *json, const char *name, const char *path, str
     return result ? result : identity_save(path, text, error);
 }
 
-/* The body of POST /certificates, which the caller owns; NULL if the node's key cannot be read. */
+/*
+ * Returns the JSON body of this node's request for a certificate (POST /certificates), which the caller
+ * frees. Returns NULL and sets `error` if the node's key cannot be read.
+ */
 static char *compose_request(const struct identity *identity, const struct node_config *config,
                              struct hive_error *error)
 {
@@ -129,7 +141,10 @@ static char *compose_request(const struct identity *identity, const struct node_
     return hive_json_print_and_delete(json);
 }
 
-/* While the cluster's token is being changed, clients may have either of two, and a drone a key of each. */
+/*
+ * Saves the "second_token" of the queen's answer, or removes its file if the answer has none. While the
+ * cluster's token is being changed, clients may have either of two tokens, and a drone has a key of each.
+ */
 static int save_second_key(const struct identity *identity, const cJSON *json, struct hive_error *error)
 {
     if (hive_json_has(json, "second_token"))
@@ -138,7 +153,10 @@ static int save_second_key(const struct identity *identity, const cJSON *json, s
     return 0;
 }
 
-/* The certificate is written last: if it is missing, the node joins again. */
+/*
+ * Saves the token and the certificate from the answer to POST /certificates, and for a queen also the
+ * authority's key. The certificate is written last, because a node without one joins again.
+ */
 static int save_answer(const struct identity *identity, bool is_queen, const struct hive_answer *answer,
                        struct hive_error *error)
 {

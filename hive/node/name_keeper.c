@@ -1,5 +1,7 @@
-/* Every queen looks up all names in advance: it may have to forward requests, or lead, when no name server
- * answers. */
+/*
+ * Every queen looks up all host names in advance, since it may have to forward requests, or lead, while no
+ * name server answers.
+ */
 #include "node/name_keeper.h"
 
 #include "base/handle.h"

@@ -1,4 +1,7 @@
-/* Keeps the names of all members and drones in client/names.h. On the thread of the loop. */
+/*
+ * Keeps the host names of all members and drones resolved in the cache of client/names.h. It runs on the
+ * thread of the loop.
+ */
 #ifndef NODE_NAME_KEEPER_H
 #define NODE_NAME_KEEPER_H
 
@@ -9,7 +12,7 @@ struct queen;
 
 struct name_keeper *name_keeper_start(uv_loop_t *loop, struct queen *queen);
 
-/* It is freed when the loop has run again. NULL is allowed. */
+/* Stops the keeper, which is freed when the loop has run again. `keeper` may be NULL. */
 void name_keeper_stop(struct name_keeper *keeper);
 
 #endif
