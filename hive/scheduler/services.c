@@ -191,8 +191,8 @@ static void assume_stopped(struct plan_service *service, const struct plan_insta
 }
 
 /*
- * Returns the command for a step in the cluster's state format. Before format 4, which not all queens may
- * know yet, instances are started and stopped with the older commands.
+ * Returns the command for a step in the cluster's state format. Before format 4, not all queens know steps,
+ * so instances are started and stopped with the older commands.
  */
 static struct fsm_command in_format(const struct fsm *fsm, struct fsm_command step)
 {

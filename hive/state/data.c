@@ -26,9 +26,9 @@
  * - Emptied: a copy that had files when it was last marked or left, and has none now.
  * - Dismissed: an old copy that a user has knowingly replaced, so it raises no warning.
  *
- * Once a program has used data, only a user's command ends that data. The one exception is an heir's copy
- * that is unchanged when the owner of the original returns. If the right copy is in doubt, the task waits
- * until a user chooses.
+ * Only a user's command ends data, with two exceptions that lose nothing: data whose only attempt has failed
+ * without leaving a file, and an heir's copy that is unchanged when the owner of the original returns. If the
+ * right copy is in doubt, the task waits until a user chooses.
  *
  * data_changes.c applies the commands, data_heirs.c finds heirs, and data_doubts.c handles restored clusters.
  * On the leader, scheduler/data_places.c compares the reported copies with this table, and
