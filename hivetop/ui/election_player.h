@@ -1,5 +1,10 @@
-/* How much of an election or a write is shown. A position counts steps: at 2.5, the third one is half done.
- * Pure. */
+/*
+ * Decides how much of the diagram of an election or a write is shown. On the main screen, the steps appear
+ * quickly one after the other. On the diagram's own screen, there is a slow replay, which the user can pause
+ * and step through.
+ *
+ * A position counts steps: at 2.5, the third step is half done. This module does no input or output.
+ */
 #ifndef UI_ELECTION_PLAYER_H
 #define UI_ELECTION_PLAYER_H
 
@@ -7,38 +12,51 @@
 #include "diagram/write.h"
 
 #define PLAYER_FRAME_MS 70
-#define PLAYER_STEP_MS  1500 /* of the slow replay */
+#define PLAYER_STEP_MS  1500 /* the duration of one step in the slow replay */
 
 enum player_state { PLAYER_OFF, PLAYER_PLAYING, PLAYER_PAUSED };
 
-/* The slow replay. Starts zeroed. */
+/* The state of the slow replay. A zeroed struct is a replay that is off. */
 struct election_player {
-    /* Of the last frame; monotonic. */
+    /* The monotonic time of the last frame. */
     int64_t drawn_ms;
     enum player_state state;
     int64_t position_ms;
     int steps;
-    /* What it has seen, to recognize a new election. */
+    /* When the shown diagram began, and the last term that was won. These reveal a new election. */
     int64_t begin_us;
     uint64_t won_term;
 };
 
-/* Call before each frame. */
+/* Advances a playing replay to the monotonic time `now_ms`. Call this before each frame. */
 void player_set_time(struct election_player *player, int64_t now_ms);
 
-/* The position on the main screen. No step appears before its time, or sooner than one can follow. */
+/*
+ * Returns the position that the main screen shows at `unix_ms`, for a diagram that began at `begin_us`. No
+ * step appears before it has happened, and the steps are spaced so that the user can follow them.
+ */
 double player_unfolded(const struct lanes *lanes, int64_t begin_us, int64_t unix_ms);
 
-/* The position of the slow replay, which begins again with each new election if it `starts_itself`. */
+/*
+ * Returns the position of the slow replay of `election`. If `starts_itself` is true, each new election starts
+ * the replay from its first step. Otherwise, a new election turns the replay off.
+ */
 double player_follow(struct election_player *player, const struct election *election, bool starts_itself);
 
-/* The same for a write. If it gets more steps later, as after a healing, these are played. */
+/*
+ * Returns the position of the slow replay of `write`. If `starts_itself` is true, each new write starts the
+ * replay, and steps that are added later, for example after a partition has healed, are played as well.
+ */
 double player_follow_write(struct election_player *player, const struct write_diagram *write,
                            bool starts_itself);
 
+/* Pauses the replay if it is playing, and plays it otherwise. */
 void player_toggle(struct election_player *player);
 
-/* Pauses after the next step, or the previous one (-1). The present lies between the last and the first. */
+/*
+ * Moves the replay to the end of the next step (`direction` 1) or the previous step (-1), and pauses it.
+ * Going past the last step turns the replay off. If it is off, 1 goes to the first step and -1 to the last.
+ */
 void player_step(struct election_player *player, int direction);
 
 #endif

@@ -1,4 +1,4 @@
-/* If a panel has no room for all nodes, those that need attention come first. */
+/* If a panel has no room for all nodes, the nodes that need attention come first. */
 #include "ui/lists.h"
 
 #include "hive/memory.h"
@@ -43,7 +43,10 @@ static bool has_column(enum ui_panel panel, enum sort_column sort)
     return false;
 }
 
-/* Queens by their role, the leader first; then by the beginning of the word that is shown. */
+/*
+ * Returns the sort key of a node's state. Queens are ordered by their Raft role, the leader first. Nodes with
+ * the same role are ordered by the first two letters of the state that is shown.
+ */
 static int64_t rank_of_state(const struct summary *summary, const struct node *node)
 {
     const char *word = summary_state(summary, node);
@@ -51,7 +54,10 @@ static int64_t rank_of_state(const struct summary *summary, const struct node *n
     return (8 - role) << 16 | word[0] << 8 | (word[0] ? word[1] : 0);
 }
 
-/* The value of the column, for sorting. INT64_MAX: not known, which comes last. */
+/*
+ * Returns the number by which the node is sorted in the column `sort`. Returns INT64_MAX, which sorts last,
+ * if the value is unknown.
+ */
 static int64_t number_of(const struct summary *summary, const struct node *node, enum sort_column sort)
 {
     const struct hive_health *health = &node->health;
@@ -66,7 +72,7 @@ static int64_t number_of(const struct summary *summary, const struct node *node,
     case SORT_LAG:
         lag = summary_lag(summary, node, &is_old);
         return lag < 0 ? INT64_MAX : lag;
-    case SORT_RTT: /* of the usual one, only the magnitude, so that rows do not change places all the time */
+    case SORT_RTT: /* only the power of two counts, so that rows do not swap all the time */
         return node->has_health ? 64 - __builtin_clzll((uint64_t)node->usual_trip_us | 1023) : INT64_MAX;
     case SORT_TERM:
         return (int64_t)health->term;
@@ -97,7 +103,7 @@ static int64_t number_of(const struct summary *summary, const struct node *node,
 struct ranked {
     const struct node *node;
     int64_t number;
-    /* In the model, so that equal rows keep the order of names. */
+    /* The position before sorting, so that equal rows keep their order. */
     size_t at;
 };
 
@@ -113,8 +119,10 @@ static bool has_filter(const struct ui *ui)
     return ui->lists.is_filtered && !ui_is_picture(ui);
 }
 
-/* Puts nodes that are not well before the others, and the leader behind them. With a filter, only nodes that
- * are not well and the selected one are left. Returns their number. */
+/*
+ * Reorders `rows`: first the nodes that have a problem, then the leader, then the rest. If the filter is on,
+ * only the nodes with a problem and the selected node are kept. Returns the new number of rows.
+ */
 static size_t put_problems_first(const struct ui *ui, const struct model *model, const struct node *rows[],
                                  size_t count)
 {
@@ -183,7 +191,7 @@ bool ui_matches(const struct ui *ui, const char *text)
     return ui->lists.find[0] && strcasestr(text, ui->lists.find);
 }
 
-/* By its id, and by the name that the row of its drone shows. */
+/* Returns true if the search text occurs in the task's id, or in the label that its drone's row shows. */
 static bool matches_task(const struct ui *ui, const char *id)
 {
     char label[HIVE_NAME_BYTES];

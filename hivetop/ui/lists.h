@@ -1,4 +1,7 @@
-/* The lists of queens, drones and events: their order, filter, search and scroll positions. Pure. */
+/*
+ * The lists of queens, drones and events on the main screen: their order, filter, search and scroll
+ * positions. This module does no input or output.
+ */
 #ifndef UI_LISTS_H
 #define UI_LISTS_H
 
@@ -11,11 +14,13 @@ struct ui;
 
 enum ui_panel { UI_PANEL_QUEENS, UI_PANEL_DRONES, UI_PANEL_EVENTS, UI_PANELS };
 
-/* The order of rows. A panel without that column is sorted by name. From SORT_LAG on, the highest number
- * comes first, since it needs attention. */
+/*
+ * The columns by which rows can be sorted. A panel that lacks the chosen column is sorted by name. From
+ * SORT_LAG on, the highest number comes first, since it needs attention.
+ */
 enum sort_column {
     SORT_NAME,
-    SORT_STATE, /* the role of queens */
+    SORT_STATE, /* for queens, the Raft role */
     SORT_TERM,
     SORT_LAST,
     SORT_COMMIT,
@@ -26,7 +31,7 @@ enum sort_column {
     SORT_LOAD,
     SORT_DONE,
     SORT_FAILED,
-    SORT_CPU, /* in the order of enum usage_figure */
+    SORT_CPU, /* these four are in the order of enum usage_figure */
     SORT_MEMORY,
     SORT_DATA,
     SORT_SYNC,
@@ -36,49 +41,61 @@ extern const char *const sort_names[]; /* "name", "state", ... as in the configu
 
 /* Where a list is scrolled to. */
 struct scroll {
-    /* What was selected when the list was drawn last, and its row on the screen. */
+    /* The id of the item that was selected when the list was last drawn, and its row on the screen. */
     uint64_t selected;
     int row;
-    /* The first item on the screen. */
+    /* The index of the first item on the screen. */
     int first;
 };
 
 struct lists {
     enum sort_column sort;
     bool is_sort_reversed;
-    /* Only nodes that are not well are shown, and the selected one. */
+    /* True if only the nodes that have a problem and the selected node are shown. */
     bool is_filtered;
-    /* The text to find and highlight; empty: none. */
+    /* The text to find and highlight. It is empty if there is no search. */
     char find[UI_FIND_BYTES];
-    /* From the last layout: the rows of each panel (-1: it is not shown), and its position. */
+    /* The number of rows of each panel (-1 if it is hidden) and its scroll position, from the last layout. */
     int room[UI_PANELS];
     struct scroll scrolls[UI_PANELS];
 };
 
-/* Scrolls no further than necessary to show the selected item, `at` of `count`, on a screen of `height` rows.
- * The item keeps the number `selected` and its row while others come and go. */
+/*
+ * Scrolls a list of `count` items no further than necessary to show the selected item in `height` rows. `at`
+ * is the index of that item, and `selected` is an id that stays the same while other items come and go. As
+ * long as the id is unchanged, the item keeps its row on the screen if possible.
+ */
 void ui_scroll(struct scroll *scroll, uint64_t selected, int at, int count, int height);
 
-/* Fills `rows` (room for model->node_count) with the nodes of a panel, sorted as they are shown. Returns
- * their number. */
+/*
+ * Fills `rows` with the nodes of a panel, in the order in which they are shown, and returns their number.
+ * `rows` must have room for model->node_count nodes.
+ */
 size_t ui_rows(const struct ui *ui, const struct model *model, enum ui_panel panel,
                const struct node *rows[]);
 
-/* All nodes in the order of the screen, the queens first. The caller frees `*rows`. Returns their number. */
+/*
+ * Allocates `*rows`, fills it with the nodes of both panels in the order of the screen, the queens first, and
+ * returns their number. The caller frees `*rows`.
+ */
 size_t ui_all_rows(const struct ui *ui, const struct model *model, const struct node ***rows);
 
-/* Fills `list` with the events of the panel, newest first. Returns their number. */
+/* Fills `list` with the events that the panel of events shows, the newest first. Returns their number. */
 size_t ui_events(const struct ui *ui, const struct model *model, const struct event *list[EVENT_CAPACITY]);
 
-/* The columns that a panel can be sorted by, as they are on the screen; ends with SORT_COUNT. */
+/* Returns the columns by which a panel can be sorted, from left to right. The array ends with SORT_COUNT. */
 const enum sort_column *ui_sort_columns(enum ui_panel panel);
 
-/* The text, or the row or address of the node, has what is searched for. */
+/* Returns true if there is a search text and `text` contains it, in upper or lower case. */
 bool ui_matches(const struct ui *ui, const char *text);
+/* Returns true if the search text occurs in the node's name, address, state, diagnosis or running tasks. */
 bool ui_matches_node(const struct ui *ui, const struct model *model, const struct summary *summary,
                      const struct node *node);
 
-/* The screen is a picture of the queens, which has no filter: it compares all of them. */
+/*
+ * Returns true if the current screen shows the queens but no drones. Such a screen is called a picture. It
+ * compares all queens, so the filter does not apply to it.
+ */
 bool ui_is_picture(const struct ui *ui);
 
 #endif

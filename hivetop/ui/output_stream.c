@@ -1,5 +1,7 @@
-/* The leader knows which drone runs the task, and may give it to another one at any time. So it is asked
- * before each look at the drone. */
+/*
+ * Fetches a task's output in looks. A look asks the leader which drone runs the task, and then reads the new
+ * output from that drone, part by part. The leader is asked every time, because it may reassign the task.
+ */
 #include "ui/output_stream.h"
 
 #include <inttypes.h>
@@ -13,6 +15,7 @@
 #define TIMEOUT_MS 3000
 #define LARGE_PART ((size_t)128 * 1024) /* after a part of this size, the next one is fetched at once */
 
+/* Appends `data` to the shown output. In a labelled stream, each line is preceded by the task's id. */
 static void write_lines(struct output_stream *stream, const void *writer, const char *data, size_t bytes)
 {
     struct hive_buffer lines = {0};
@@ -27,6 +30,7 @@ static void write_lines(struct output_stream *stream, const void *writer, const 
     hive_buffer_finish(&lines);
 }
 
+/* Appends a line of hivetop's own, such as "--- attempt 2 ---", to the shown output. */
 static void write_notice(struct output_stream *stream, const char *before, int64_t number, const char *after)
 {
     char text[96];
@@ -34,7 +38,11 @@ static void write_notice(struct output_stream *stream, const char *before, int64
     write_lines(stream, NULL, text, strlen(text));
 }
 
-/* Returns the size of the part. An unfinished line of an instance is fetched again with its end. */
+/*
+ * Appends the part of the output in a drone's response to the shown output, advances the read position, and
+ * returns the size of the part. A labelled stream leaves out an unfinished last line, and fetches that line
+ * again with the next part.
+ */
 static size_t write_part(struct output_stream *stream, const cJSON *json)
 {
     int64_t *position = &stream->from[stream->reads_errors], from = *position, next = from;
@@ -71,7 +79,7 @@ static void request(struct output_stream *stream, const char *address, const cha
         done, stream);
 }
 
-/* Ends this look. */
+/* Ends the current look, and records `problem`, which is empty if the look has succeeded. */
 static void rest(struct output_stream *stream, const char *problem)
 {
     stream->is_under_way = stream->is_drone_silent = false;
@@ -79,7 +87,10 @@ static void rest(struct output_stream *stream, const char *problem)
     snprintf(stream->problem, sizeof stream->problem, "%s", problem);
 }
 
-/* The answer as JSON, or NULL after a failure, which ends this look. */
+/*
+ * Parses a response as a JSON object, which the caller frees. If the request has failed or the body is
+ * invalid, ends the current look and returns NULL.
+ */
 static cJSON *read_answer(struct output_stream *stream, const struct hive_http_response *response)
 {
     struct hive_problem problem;
@@ -97,6 +108,10 @@ static cJSON *read_answer(struct output_stream *stream, const struct hive_http_r
 
 static void request_part(struct output_stream *stream);
 
+/*
+ * Handles a drone's response with a part of the output. Requests the next part if there may be more, and ends
+ * the look otherwise. Standard error is read after standard output.
+ */
 static void take_part(struct hive_http_response *response, void *context)
 {
     struct output_stream *stream = context;
@@ -129,6 +144,7 @@ static void take_part(struct hive_http_response *response, void *context)
     cJSON_Delete(json);
 }
 
+/* Requests the next part of the current attempt's output from its drone. */
 static void request_part(struct output_stream *stream)
 {
     char path[192], key[HIVE_TOKEN_BYTES] = "";
@@ -140,6 +156,10 @@ static void request_part(struct output_stream *stream)
     request(stream, stream->drone, path, key, take_part);
 }
 
+/*
+ * Handles the leader's response about the task: records the state, attempt and drone, and then requests the
+ * output from the drone, or ends the look with the reason why there is none.
+ */
 static void take_task(struct hive_http_response *response, void *context)
 {
     struct output_stream *stream = context;

@@ -8,27 +8,30 @@ struct output_stream {
     struct output *output;
     struct output_stream *next;
     char task[HIVE_ID_BYTES];
-    /* It is one of several: only whole lines are written, each after the task's id. */
+    /* True if several tasks share the output. Then only whole lines are written, after the task's id. */
     bool is_labelled;
-    /* The drone that runs this attempt. */
+    /* The address and name of the drone that runs this attempt, and the id of the cluster. */
     char drone[HIVE_ADDRESS_BYTES], drone_name[HIVE_NAME_BYTES], cluster[HIVE_CLUSTER_ID_BYTES];
     int64_t attempt;
-    /* The first byte that was not written yet, of standard output and of standard error. */
+    /* The offsets of the next bytes to fetch, of standard output and of standard error. */
     int64_t from[2];
     bool reads_errors;
-    /* This look has found something. */
+    /* True if the current look has received any output. */
     bool has_read;
-    /* The next attempt has begun, and the rest of this one was requested. */
+    /* True if the next attempt has begun, and the rest of this attempt's output was requested. */
     bool has_asked_for_rest;
     bool is_under_way;
-    /* Monotonic: the end of the last look; 0: there was none. */
+    /* The monotonic time at which the last look ended, or 0 before the first look. */
     int64_t looked_ms;
-    /* As in struct output. */
+    /* These members mean the same as those of struct output, for this task alone. */
     char state[16], problem[HIVE_ERROR_BYTES];
     bool is_ready, is_complete, is_drone_silent;
 };
 
-/* Begins a look. The stream is the context of its requests. */
+/*
+ * Begins one poll, called a look: asks the queen at `leader` where the task runs, and then appends the task's
+ * new output to `stream->output`. Returns at once. The stream must stay valid until its requests have ended.
+ */
 void output_stream_look(struct output_stream *stream, const char *leader);
 
 #endif

@@ -1,11 +1,15 @@
-/* The position is the line at the bottom of the screen and the number of its rows below. So lines that are
- * added or removed elsewhere do not move the picture. */
+/*
+ * The scroll position is stored as the line at the bottom of the screen, and the number of that line's rows
+ * that are below the screen. So the text does not move when lines are added or removed elsewhere.
+ */
 #include "ui/pager.h"
 
 #include <string.h>
 
-/* Widths: of a node's name, also on a narrow screen; and of screens without milliseconds, and without
- * times. */
+/*
+ * The greatest width of a node's name, on a normal and on a small screen. A screen narrower than
+ * SMALL_COLUMNS shows no milliseconds, and a screen narrower than TINY_COLUMNS shows no times.
+ */
 #define NAME_COLUMNS  8
 #define SMALL_NAME    4
 #define SMALL_COLUMNS 60
@@ -31,7 +35,10 @@ struct pager_columns pager_columns(const struct messages *messages, int columns)
     return layout;
 }
 
-/* The row of the wrapped text that has the byte at `offset`, from 0; or the last row. */
+/*
+ * Returns the row, counted from 0, that holds the byte at `offset` when `text` is wrapped to `width` columns.
+ * Returns the last row if the offset is beyond the text.
+ */
 static int row_of(const char *text, size_t offset, int width)
 {
     int row = 0;
@@ -50,6 +57,7 @@ int pager_line_rows(const struct messages *messages, struct message *line, int w
     return line->wrap_rows;
 }
 
+/* Returns a negative number, 0 or a positive number if `line` is shown before, at or after `place`. */
 static int compare(const struct message *line, const struct pager_place *place)
 {
     if (line->order_ms != place->order_ms)
@@ -71,7 +79,10 @@ bool pager_is_found(const struct pager *pager, const struct message *line)
     return pager->at.has_found && compare(line, &pager->at.found) == 0;
 }
 
-/* The index of the line, or of the next one if it is gone. */
+/*
+ * Returns the index of the line at `place` among the shown lines [begin, end). If that line is gone, returns
+ * the index of the next line, or `end`.
+ */
 static size_t find_place(const struct messages *messages, const struct pager_place *place, size_t begin,
                          size_t end)
 {
@@ -85,13 +96,17 @@ static size_t find_place(const struct messages *messages, const struct pager_pla
     return begin;
 }
 
+/* One row of the screen, as the index of a shown line and a row within that line. */
 struct cursor {
     size_t index;
-    /* Rows of the line that are below. */
+    /* The number of the line's rows that are below this row. */
     int below;
 };
 
-/* Moves up by `rows`, or to the first row. Returns how many rows are missing. */
+/*
+ * Moves the cursor up by `rows` rows, but not beyond the first row of the line `begin`. Returns the number of
+ * rows by which it could not move.
+ */
 static long go_up(const struct messages *messages, struct cursor *cursor, size_t begin, int width, long rows)
 {
     while (rows > 0) {
@@ -111,6 +126,7 @@ static long go_up(const struct messages *messages, struct cursor *cursor, size_t
     return 0;
 }
 
+/* Moves the cursor down by `rows` rows, but not beyond the last row of the line before `end`. */
 static void go_down(const struct messages *messages, struct cursor *cursor, size_t end, int width, long rows)
 {
     while (rows > 0) {
@@ -128,8 +144,10 @@ static void go_down(const struct messages *messages, struct cursor *cursor, size
     }
 }
 
-/* The row at the bottom of the screen, never so far up that the screen is not full. There is at least one
- * line. */
+/*
+ * Returns the row at the bottom of a screen of `rows` rows. The row is never so far up that the screen could
+ * be fuller. The range [begin, end) must not be empty.
+ */
 static struct cursor bottom(const struct pager *pager, const struct messages *messages, size_t begin,
                             size_t end, int width, int rows)
 {
@@ -197,7 +215,7 @@ void pager_go_first(struct pager *pager, struct messages *messages)
     messages->is_at_top = messages->is_going_first = true;
 }
 
-/* Scrolls sideways until the match is visible. */
+/* Scrolls sideways until the current match in `line` is visible. Does nothing if lines are wrapped. */
 static void shift_to_match(struct pager *pager, struct messages *messages, const struct message *line)
 {
     size_t start = pager->at.found_start, end = pager->at.found_end;
@@ -209,7 +227,10 @@ static void shift_to_match(struct pager *pager, struct messages *messages, const
         pager->at.shift = last < width ? 0 : first / MESSAGES_SHIFT_COLUMNS * MESSAGES_SHIFT_COLUMNS;
 }
 
-/* Scrolls the match in this line to the middle of the screen, as far as possible. */
+/*
+ * Makes `line` the line of the current match, and scrolls the match as near to the middle of the screen as
+ * possible.
+ */
 static void go_to(struct pager *pager, struct messages *messages, struct message *line)
 {
     size_t begin, end;
@@ -234,13 +255,16 @@ void pager_click(struct pager *pager, struct messages *messages, size_t index)
 {
     if (index < messages->list.first || index >= messages->list.last)
         return;
-    pager_scroll(pager, messages, 0); /* stays there */
+    pager_scroll(pager, messages, 0); /* stops following new lines */
     pager->at.found = place_of(messages->list.shown[index], 0);
     pager->at.found_start = pager->at.found_end = 0;
     pager->at.has_found = true;
 }
 
-/* Goes to the next match in the line of the last one that is not wholly on the screen. */
+/*
+ * Goes to a further match in `line`, which holds the current match. Matches that are already wholly on the
+ * screen are skipped. Returns false if the line has no further match.
+ */
 static bool find_further(struct pager *pager, struct messages *messages, struct message *line)
 {
     int width = pager_columns(messages, pager->columns).width;

@@ -1,26 +1,28 @@
-/* The state of the screen of logs: the position in the lines, and the search. Zeroed, it follows the last
- * line. Pure. */
+/*
+ * Scrolls and searches the lines on the screen of logs. A zeroed pager follows the last line. This module
+ * does no input or output.
+ */
 #ifndef UI_PAGER_H
 #define UI_PAGER_H
 
 #include "ui/messages.h"
 
-/* A line, identified by what does not change while others are added and removed. */
+/* Identifies a line by values that do not change while other lines are added and removed. */
 struct pager_place {
     int64_t order_ms, serial;
     int place;
-    /* Rows of the line that are below the screen. */
+    /* The number of the line's rows that are below the screen. */
     int below;
     int microseconds;
 };
 
 struct pager_position {
-    /* `bottom` stays at the bottom; otherwise, the last line does. */
+    /* If true, the line `bottom` stays at the bottom of the screen. Otherwise, the last line does. */
     bool is_held;
     struct pager_place bottom;
-    /* Columns that are hidden at the left, if lines are not wrapped. */
+    /* The number of columns that are hidden at the left, if lines are not wrapped. */
     int shift;
-    /* The last match, and its bytes in the line. */
+    /* The line of the current match, and the range of the match's bytes in that line. */
     bool has_found;
     struct pager_place found;
     size_t found_start, found_end;
@@ -29,39 +31,50 @@ struct pager_position {
 struct pager {
     struct pager_position at;
     struct pattern find;
-    /* From the last layout. */
+    /* The width of the screen, from the last layout. */
     int columns;
 };
 
-/* Scrolling by any number of rows, also by 0, ends following the last line. */
+/*
+ * Scrolls down by `rows` rows, or up if `rows` is negative. The pager stops following the last line, even if
+ * `rows` is 0.
+ */
 void pager_scroll(struct pager *pager, struct messages *messages, long rows);
+/* Scrolls to the last line, and follows new lines from now on. */
 void pager_follow(struct pager *pager, struct messages *messages);
 void pager_go_first(struct pager *pager, struct messages *messages);
 
-/* Goes to the nearest match above (1) or below (-1): from the bottom of the screen or, if `is_next`, from the
- * last match. False: there is none. */
+/*
+ * Scrolls to the nearest match of `pager->find` above (`direction` 1) or below (-1). The search starts at the
+ * bottom of the screen or, if `is_next` is true, at the current match. Returns false if there is no match.
+ */
 bool pager_find(struct pager *pager, struct messages *messages, int direction, bool is_next);
 
-/* A click on the line with that index in list.shown: marks it like a match. */
+/*
+ * Marks the clicked line, `messages->list.shown[index]`, as the current match, and stops following new lines.
+ */
 void pager_click(struct pager *pager, struct messages *messages, size_t index);
 
-/* The line is the last match. */
+/* Returns true if `line` holds the current match. */
 bool pager_is_found(const struct pager *pager, const struct message *line);
 
-/* The columns of a row. */
+/* The horizontal layout of a row. */
 struct pager_columns {
-    /* Widths; 0: not shown. */
+    /* The widths of the node's name, the time and the level. A width of 0 hides the field. */
     int name, time, level;
-    /* Where the text begins, and its width. */
+    /* The column at which the text begins, and the width of the text. */
     int text, width;
 };
+/* Returns the layout of the rows of `messages` on a screen that is `columns` wide. */
 struct pager_columns pager_columns(const struct messages *messages, int columns);
 
-/* The rows that the line takes. */
+/* Returns the number of rows that the line takes at this width of text, and caches the number in the line. */
 int pager_line_rows(const struct messages *messages, struct message *line, int width);
 
-/* The line at the top of a screen of that size, and how many rows of it are above the screen. False: there
- * are no lines. */
+/*
+ * Finds the line at the top of a screen of the given size. Stores its index in `*index`, and the number of
+ * its rows that are above the screen in `*above`. Returns false if there are no lines or no rows.
+ */
 bool pager_top(const struct pager *pager, const struct messages *messages, int columns, int rows,
                size_t *index, int *above);
 

@@ -1,4 +1,7 @@
-/* What is known of the entries, from the model and from the answers that were fetched. */
+/*
+ * Answers questions about the entries in the queens' Raft logs, from the model and from the entries that were
+ * fetched. The functions are declared in ui/raft_log.h.
+ */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -6,12 +9,15 @@
 
 #include "ui/raft_log.h"
 
-/* Entries of one term. */
+/* A run of consecutive entries that have the same term, and the index of its first entry. */
 struct run {
     uint64_t term, first;
 };
 
-/* Reads the next older run from the terms of a report. */
+/*
+ * Parses the next run from `*terms`, a queen's list of "term:first" pairs with the newest run first, and
+ * advances `*terms`. Returns false at the end of the list.
+ */
 static bool next_run(const char **terms, struct run *run)
 {
     int bytes = 0;
@@ -46,6 +52,7 @@ uint64_t raft_log_term_at(const struct ui *ui, const struct node *queen, uint64_
     return entry ? entry->term : 0;
 }
 
+/* Returns the text of the entry with this index and term, or NULL if `log` has no such entry. */
 static const char *text_in(const struct hive_log *log, uint64_t index, uint64_t term)
 {
     const struct hive_log_entry *entry = raft_log_entry(log, index);
@@ -76,8 +83,11 @@ uint64_t raft_log_last_index(const struct model *model)
     return last;
 }
 
-/* Two logs are equal up to an entry that has the same term in both, so the first difference is found by
- * bisection. Committed entries are equal. */
+/*
+ * Returns the first index at which the log of `queen` is not known to match that of `newest`, or 0 if all of
+ * its entries match. Committed entries are equal, and two logs are equal up to any entry that has the same
+ * term in both, so a binary search finds the index.
+ */
 static uint64_t first_difference(const struct ui *ui, const struct node *queen, const struct node *newest)
 {
     uint64_t shared = queen->health.log_commit, different = queen->health.log_last + 1;
@@ -135,15 +145,15 @@ const struct raft_log_repair *raft_log_repair(const struct raft_log *log, const 
     return NULL;
 }
 
-/* The event has the term of the last entry, and the terms of a log never decrease. */
 uint64_t raft_log_dropped_term(const struct ui *ui, const struct model *model, const struct hive_event *drop,
                                uint64_t index)
 {
     const struct raft_log_repair *repair = raft_log_repair(ui->raft_log, drop);
     const struct node *queen = model_node_named(model, drop->node);
     const struct hive_log_entry *entry = repair ? raft_log_entry(&repair->dropped, index) : NULL;
-    if (entry && repair->dropped.entries[0].index == drop->from) /* else, they are of a later repair */
+    if (entry && repair->dropped.entries[0].index == drop->from) /* else, they belong to a later repair */
         return entry->term;
+    /* The event has the term of the last dropped entry, and the terms in a log never decrease. */
     bool is_one_term = queen && raft_log_term_at(ui, queen, drop->from - 1) == drop->term;
     return is_one_term || index == drop->to ? drop->term : 0;
 }

@@ -1,5 +1,7 @@
-/* The stack is a list, since an overlay can close screens below itself. The main screen is always at its
- * bottom. */
+/*
+ * The stack of screens is a doubly linked list, because an overlay can close screens below itself. The main
+ * screen is always at the bottom.
+ */
 #include "ui/screen.h"
 
 #include "hive/memory.h"

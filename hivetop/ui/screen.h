@@ -1,5 +1,10 @@
-/* What a screen is, and the stack of those that are open. Keys go to its top. The topmost full screen is
- * drawn, and above it the overlays. The screens themselves are in screens/. Pure; one thread. */
+/*
+ * Defines what a screen is, and keeps the stack of open screens. A screen is a constant table of keys and
+ * functions, and a layer is an open screen with its private state. Keys go to the top of the stack. A frame
+ * shows the topmost full screen, and the overlays above that screen.
+ *
+ * The screens themselves are in screens/. This module does no input or output, and is for one thread.
+ */
 #ifndef UI_SCREEN_H
 #define UI_SCREEN_H
 
@@ -7,7 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define UI_INPUT_BYTES 4096 /* of the longest line that can be typed or pasted */
+#define UI_INPUT_BYTES 4096 /* the size of the longest line that can be typed or pasted */
 
 struct cells;
 struct key;
@@ -20,26 +25,30 @@ struct view;
 struct press {
     struct ui *ui;
     const struct model *model;
-    /* Of that screen's layer; NULL if it is not open. */
+    /* The private state and the text field of that screen's layer, or NULL if the screen is not open. */
     void *state;
     char *text;
-    /* The key. For the mouse: KEYS_MOUSE is a click, and KEYS_UP or KEYS_DOWN a turn of the wheel. */
+    /*
+     * The code of the key. For the mouse, KEYS_MOUSE is a click, and KEYS_UP or KEYS_DOWN a turn of the
+     * wheel.
+     */
     int code;
-    /* From the row of the key; for the mouse, the value of the cell's tag. */
+    /* The argument from the key's row in its table. For the mouse, it is the value of the cell's tag. */
     int argument;
 };
 
+/* A tag is attached to a cell of the screen, and says what a click on the cell refers to. */
 enum tag_kind {
     TAG_NONE,
     TAG_NODE,    /* value: the node's index in the model */
     TAG_TITLE,   /* the title of a column; value: enum sort_column */
     TAG_EVENT,   /* value: its index among those shown, from 1; 0: elsewhere in their panel */
     TAG_KEY,     /* a key in the last line; value: its code */
-    TAG_ANSWER,  /* of a dialog; value: 1 for yes */
+    TAG_ANSWER,  /* an answer in a dialog; value: 0 for no, 1 for yes, 2 for yes and a write */
     TAG_CHOICE,  /* a line of a menu; value: its index */
-    TAG_TASK,    /* a task; value: its index among those shown, which the unfinished ones follow */
+    TAG_TASK,    /* a task; value: its index in the shown tasks, followed by the unfinished tasks */
     TAG_LINE,    /* a message; value: its index among those shown */
-    TAG_STORE,   /* a key, or a copy of it; value: its index among those shown */
+    TAG_STORE,   /* a key of the store, or a queen's copy of it; value: its index among those shown */
     TAG_DETAILS, /* the details of a node */
     TAG_TIME,    /* a cell of the timeline; value: how many seconds before the last one */
 };
@@ -54,13 +63,16 @@ enum screen_kind {
     SCREEN_PROMPT,  /* an overlay in the place of the footer, into which text may be typed ahead */
 };
 
-/* What a full screen shows; flags. Other modules ask for these, and never for a certain screen. */
+/*
+ * Flags that say what a full screen shows. Other modules test these flags, and never test for a certain
+ * screen.
+ */
 enum screen_content {
     SHOWS_OVERVIEW = 1 << 0, /* the main screen, or one that is based on it */
-    SHOWS_QUEENS = 1 << 1,   /* they can be selected */
+    SHOWS_QUEENS = 1 << 1,   /* the queens are shown, and can be selected */
     SHOWS_DRONES = 1 << 2,
     SHOWS_DETAILS = 1 << 3,
-    SHOWS_ALL_EVENTS = 1 << 4, /* with every step of the elections */
+    SHOWS_ALL_EVENTS = 1 << 4, /* the events include every step of the elections */
     SHOWS_RING = 1 << 5,       /* the queens have fixed places in a circle */
     SHOWS_RAFT_LOG = 1 << 6,
     SHOWS_LOGS = 1 << 7,
@@ -69,31 +81,34 @@ enum screen_content {
     SHOWS_ONE_TASK = 1 << 10,
 };
 
-/* `draw` is required; in SCREENS, also `title`, `place` and `keys`. A press returns reactions (ui/ui.h). */
+/*
+ * The definition of a screen. `draw` is required. A screen that is listed in SCREENS also needs `title`,
+ * `place` and `keys`. The handlers of keys and clicks return the REACTION_ flags of ui/ui.h.
+ */
 struct screen {
     enum screen_kind kind;
-    /* The heading of its keys in the help, or the label of a prompt. */
+    /* The heading of the screen's keys in the help, or the label of a prompt. */
     const char *title;
-    /* For a key of it that is pressed elsewhere: "in the tasks; t opens them". */
+    /* The hint for a key of this screen that is pressed elsewhere, such as "in the tasks; t opens them". */
     const char *place;
-    /* Its content, and the features of the system that it needs. */
+    /* The screen's SHOWS_ flags, and the SYSTEM_ features that it needs. */
     unsigned shows, needs;
-    /* The sizes of its private state, and of its text field. */
+    /* The sizes of the screen's private state and of its text field. */
     size_t state_bytes, text_bytes;
-    /* Its keys, the screen whose keys work here as well, and the keys in the last line. */
+    /* The screen's own keys, another screen whose keys work here as well, and the keys in the footer. */
     const struct key *keys;
     const struct screen *base;
     const struct shown_key *footer;
     /* The keys that confirm something here. They count only if they were pressed on purpose. */
     const char *answers;
 
-    /* Gets each key before the rows of `keys`, and KEYS_EDITED after a change of the text. */
+    /* Receives each key before the table `keys` is searched, and KEYS_EDITED after a change of the text. */
     unsigned (*key)(const struct press *press);
     unsigned (*mouse)(const struct press *press, enum tag_kind tag);
-    /* Before each frame: adapts the state to time and size, and adds to the view what `draw` needs. */
+    /* Adapts the state to the time and size before each frame, and adds to the view what `draw` needs. */
     void (*layout)(struct ui *ui, void *state, struct view *view);
     void (*draw)(const struct view *view, const void *state, struct cells *cells);
-    /* Releases what the state owns; and is called after the layer was removed. */
+    /* `finish` releases what the state owns. `close` is called afterwards, when the layer is gone. */
     void (*finish)(void *state);
     void (*close)(struct ui *ui);
 };
@@ -101,31 +116,39 @@ struct screen {
 /* An open screen. */
 struct layer {
     const struct screen *screen;
-    /* Owned; starts zeroed. */
+    /* The screen's private state. The layer owns it, and it starts zeroed. */
     void *state;
     struct layer *below, *above;
-    /* It has `answers`, and has not reached the terminal yet. */
+    /* True if the screen has `answers` and has not been shown on the terminal yet. */
     bool is_unseen;
-    /* The text field, and the bytes behind its cursor. */
+    /* The text field, and the number of bytes between its cursor and its end. */
     char text[UI_INPUT_BYTES];
     size_t behind;
 };
 
-/* Puts a new layer on top of the stack. A screen is open once at most, so an older layer of it is closed. */
+/*
+ * Opens a screen on top of the stack, and returns its new layer. A screen is open at most once, so an older
+ * layer of the same screen is closed first.
+ */
 struct layer *ui_open(struct ui *ui, const struct screen *screen);
 
-/* Removes the screen from anywhere in the stack, if it is open; or the first one that shows any of this. */
+/* Closes the screen, wherever it is in the stack. Does nothing if the screen is not open. */
 void ui_close(struct ui *ui, const struct screen *screen);
+/* Closes the topmost screen that has any of the SHOWS_ flags in `content`, if there is one. */
 void ui_close_showing(struct ui *ui, unsigned content);
 
-/* Closes a full screen if it is shown, returns to it if it is covered, and opens it otherwise. */
+/*
+ * Closes a full screen if it is the current one, closes the screens above it if it is covered, and opens it
+ * otherwise.
+ */
 void ui_toggle(struct ui *ui, const struct screen *screen);
 
-/* The layer of that screen, or NULL. */
+/* Returns the layer of the screen, or NULL if the screen is not open. */
 struct layer *ui_layer(const struct ui *ui, const struct screen *screen);
 
-/* The topmost full screen, and whether it shows any of this. */
+/* Returns the current screen, which is the topmost full screen. */
 const struct screen *ui_screen(const struct ui *ui);
+/* Returns true if the current screen has any of the SHOWS_ flags in `content`. */
 bool ui_shows(const struct ui *ui, unsigned content);
 
 #endif

@@ -1,8 +1,9 @@
-/* The selection follows its node or event, not its row. */
+/* The selection stays on its node or event when that moves to another row. */
 #include "ui/selection.h"
 
 #include "ui/ui.h"
 
+/* Returns the index of the node with this address in the model, or the number of nodes if there is none. */
 static size_t place_of(const struct model *model, const char *address)
 {
     size_t at = 0;
@@ -18,7 +19,7 @@ const struct node *ui_selected(const struct ui *ui, const struct model *model)
     size_t i = place_of(model, ui->selection.node);
     if (i == model->node_count) {
         const struct node **rows;
-        size_t count = ui_all_rows(ui, model, &rows); /* 0: a filter is on, and all nodes are well */
+        size_t count = ui_all_rows(ui, model, &rows); /* 0 if the filter is on and all nodes are well */
         i = count ? place_of(model, rows[0]->address) : 0;
         free(rows);
     }
@@ -59,7 +60,7 @@ static void move_selection(struct ui *ui, const struct model *model, int distanc
     const struct node *selected = ui_selected(ui, model), **rows;
     if (!selected)
         return;
-    ui_select(ui, selected); /* a filter leaves it in the rows */
+    ui_select(ui, selected); /* the filter never hides the selected node */
     size_t count = ui_all_rows(ui, model, &rows);
     long at = 0, last = (long)(ui_is_picture(ui) ? model->queen_count : count) - 1;
     while (rows[at] != selected)
@@ -147,7 +148,10 @@ enum action_kind ui_link_action(const struct ui *ui, const struct model *model)
     return ACTION_NONE;
 }
 
-/* Queens that only lack a leader are passed over if the second line names a cause. */
+/*
+ * Returns true if the node is one to visit in the search for problems. A queen that only lacks a leader is
+ * skipped if the diagnosis names a node as the cause.
+ */
 static bool is_problem(const struct model *model, const struct summary *summary,
                        const struct diagnosis *diagnosis, const struct node *node)
 {
@@ -198,7 +202,7 @@ void ui_scroll_events(struct ui *ui, const struct model *model)
     else if (ui->selection.had_event_cursor)
         ui->selection.event_serial = 0;
     ui->selection.had_event_cursor = has_cursor;
-    if (scroll->first == 0) /* it stays at the top, where new events appear */
+    if (scroll->first == 0) /* the list stays at the top, where new events appear */
         scroll->selected = 0;
     ui_scroll(scroll, ui->selection.event_serial, (int)ui_selected_event(ui, list, count), (int)count,
               ui->lists.room[UI_PANEL_EVENTS]);

@@ -1,4 +1,7 @@
-/* A write is prepared in `store->write`, so that it is about the key that was selected when it began. */
+/*
+ * A write is prepared in `store->write`, so that it applies to the key that was selected when the user began
+ * it.
+ */
 #include "ui/store.h"
 
 #include <string.h>
@@ -20,11 +23,11 @@ const struct hive_buffer *store_current_key(const struct store *store)
 
 /* ---- writes ---- */
 
-/* A put first looks the key up, so that it keeps its lease. */
 void store_send_change(struct store *store, const struct action *action, const char *leader)
 {
     struct key_call *write = &store->write;
     store->action = *action;
+    /* A put first looks the key up, so that the key can keep its lease. */
     if (write->verb == KEY_PUT) {
         write->verb = KEY_FIND;
         write->limit = 1;
@@ -33,6 +36,7 @@ void store_send_change(struct store *store, const struct action *action, const c
     browser_send(&store->browser, write, leader);
 }
 
+/* Sends the put after its lookup has finished, with the lease that the key has, if any. */
 static void put_with_lease(struct store *store)
 {
     struct key_call lookup = store->write;
@@ -44,6 +48,10 @@ static void put_with_lease(struct store *store)
     key_call_finish(&lookup);
 }
 
+/*
+ * Reports the result of the finished write as an event and in the status line. After a success, the keys are
+ * read again, and a key that was put is selected if it has the current prefix.
+ */
 static void report_write(struct store *store, struct ui *ui, struct model *model)
 {
     const struct key_call *write = &store->write;

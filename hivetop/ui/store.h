@@ -8,23 +8,26 @@
 
 struct store {
     struct browser browser;
-    /* The prefix without what is being typed. */
+    /* The confirmed prefix of the listed keys. It does not change while a new prefix is being typed. */
     char prefix[UI_INPUT_BYTES];
-    /* What is being typed, confirmed or sent; and the action of one that was sent. */
+    /* The write that is being typed, confirmed or sent, and the action of the write that was sent. */
     struct key_call write;
     struct action action;
 };
 
-/* Call before the session ends. */
+/* Cancels all requests and frees what `store` owns. Call this before the HTTP session ends. */
 void store_finish(struct store *store);
 
-/* Reports the end of a write, and keeps the screen up to date while it is open. */
+/*
+ * Advances a pending write and reports its result, and refreshes the keys while their screen is open. Call
+ * this in each turn of the main loop.
+ */
 void store_turn(struct store *store, struct ui *ui, struct model *model);
 
-/* The open key, or else the selected one; or NULL. */
+/* Returns the key whose value is open, or else the selected key. Returns NULL if there is neither. */
 const struct hive_buffer *store_current_key(const struct store *store);
 
-/* Sends the write that the user has confirmed. */
+/* Sends the put or delete in `store->write`, which the user has confirmed, to the queen at `leader`. */
 void store_send_change(struct store *store, const struct action *action, const char *leader);
 
 #endif
