@@ -1,5 +1,8 @@
-/* The keys that change nodes and links: what they apply to, and why they cannot. An action names the process
- * that the node had when the key was pressed. */
+/*
+ * The handlers of the keys that change nodes and links. Each one finds the nodes that its action applies to,
+ * or says why the action is impossible. An action names the process that the node had when the key was
+ * pressed.
+ */
 #include "model/crowding.h"
 #include "screens/screens.h"
 #include "ui/task_poller.h"
@@ -19,7 +22,10 @@ bool actions_is_possible(const struct press *press, const struct node *node, enu
     return false;
 }
 
-/* Lists the nodes in the action, or reports that they do not fit. */
+/*
+ * Writes the names of the nodes, separated by commas, into the requested action. If they do not fit, says so
+ * in the status line and returns false.
+ */
 static bool name_nodes(const struct press *press, const struct node *const *nodes, size_t count)
 {
     char *names = press->ui->request.action.node;
@@ -31,14 +37,17 @@ static bool name_nodes(const struct press *press, const struct node *const *node
     return used < bytes;
 }
 
-/* Makes the action and its parts. False: the status says why not. */
+/*
+ * Prepares an action of this kind in `ui->request`, with one part for each node. Returns false if there are
+ * no nodes, or if their names are too long, which the status line then says.
+ */
 static bool aim(const struct press *press, enum action_kind kind, const struct node *const *nodes,
                 size_t count)
 {
     struct request *request = &press->ui->request;
     if (count == 0)
         return false;
-    press->ui->status.text[0] = '\0'; /* of nodes that were left out: the question names the others */
+    press->ui->status.text[0] = '\0'; /* it was about skipped nodes; the question names the others */
     for (size_t i = 0; i < count; i++) {
         request->parts[i] = (struct action){.kind = kind, .process = nodes[i]->process};
         snprintf(request->parts[i].node, HIVE_NAME_BYTES, "%.*s", HIVE_NAME_BYTES - 1, nodes[i]->name);
@@ -52,13 +61,14 @@ static bool aim(const struct press *press, enum action_kind kind, const struct n
     return count == 1 || name_nodes(press, nodes, count);
 }
 
+/* Returns true if the action only undoes a fault: it starts a node that is down, or resumes a paused node. */
 static bool is_repair(const struct node *node, enum action_kind kind)
 {
     return (kind == ACTION_RESTART && node_needs_start(node)) ||
            (kind == ACTION_RESUME && node->condition == CONDITION_PAUSED);
 }
 
-/* It does no harm, so there is no question. */
+/* Carries out the requested repair without a question, since a repair does no harm. */
 static unsigned repair(const struct press *press)
 {
     unsigned reactions = question_confirm(press);
@@ -100,9 +110,9 @@ unsigned actions_ask_pause(const struct press *press)
     return actions_ask_about(press, nodes[0], is_any_paused ? ACTION_RESUME : ACTION_PAUSE);
 }
 
-/* It ignores the marks. */
 unsigned actions_ask_transfer(const struct press *press)
 {
+    /* A transfer has one target, so the marks are ignored. */
     const struct node *node = ui_selected(press->ui, press->model);
     const char *member = model_system(press->model)->member;
     struct action *action = &press->ui->request.action;
@@ -157,7 +167,7 @@ unsigned actions_ask_spread(const struct press *press)
     return question_ask(press);
 }
 
-/* If not, reports why. */
+/* Returns true if the links of these nodes can be cut and healed. Otherwise, the status line says why not. */
 static bool can_change_links(const struct press *press, const struct node *const *nodes, size_t count)
 {
     if (press->ui->rights.no_actions) {
@@ -203,7 +213,7 @@ unsigned actions_ask_partition(const struct press *press)
     return name_nodes(press, side, count) ? question_ask(press) : REACTION_NONE;
 }
 
-/* It does no harm, so there is no question. */
+/* Requests a harmless action without a question, or says in the status line why no actions are possible. */
 static unsigned act_at_once(const struct press *press, enum action_kind kind)
 {
     if (press->ui->rights.no_actions)

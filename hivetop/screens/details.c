@@ -5,10 +5,13 @@
 #include "ui/input.h"
 
 struct details {
-    /* The node whose details are shown, and their first visible line, from 0. */
+    /* The node whose details are shown, and the index of their first visible line. */
     char address[HIVE_ADDRESS_BYTES];
     int first;
-    /* From the layout: their rows, and how far PgDn can scroll them; 0: it moves the selection instead. */
+    /*
+     * The number of visible rows and the highest value of `first`, from the layout. If `first_max` is 0, the
+     * page keys move the selection instead.
+     */
     int rows, first_max;
 };
 
@@ -17,7 +20,7 @@ unsigned details_toggle(const struct press *press)
     struct ui *ui = press->ui;
     if (ui->selection.panel == UI_PANEL_EVENTS)
         return events_explain(press);
-    ui->selection.covered_drone[0] = '\0'; /* they are about the queen that is selected in a picture */
+    ui->selection.covered_drone[0] = '\0'; /* the details are of the queen that is selected in a picture */
     if (ui_is_picture(ui) && !ui_layer(ui, &details_screen))
         ui_close(ui, ui_screen(ui));
     ui_toggle(ui, &details_screen);
@@ -30,7 +33,7 @@ static void append_queen(struct hive_buffer *text, const struct hive_health *hea
                        hive_health_role(health), (unsigned long long)health->term,
                        health->leader[0] ? health->leader : "-",
                        health->voted_for[0] ? health->voted_for : "-");
-    if (!health->pid) { /* of another system, which reports less */
+    if (!health->pid) { /* a member of another system, which reports less */
         hive_buffer_format(text, "log: commit %llu, applied %llu\n", (unsigned long long)health->log_commit,
                            (unsigned long long)health->log_applied);
         return;
@@ -65,6 +68,7 @@ static void append_details(struct hive_buffer *text, const struct node *node)
         append_drone(text, &node->health);
 }
 
+/* Requests that the selected node's details be copied to the clipboard. */
 static unsigned copy(const struct press *press)
 {
     const struct node *node = ui_selected(press->ui, press->model);
@@ -96,8 +100,10 @@ static unsigned mouse(const struct press *press, enum tag_kind tag)
     return REACTION_NONE;
 }
 
-/* The page keys scroll details that are cut off. But if these are only beside a list that is cut off too, or
- * beside the events that have the focus, the keys are for that list. */
+/*
+ * Lays out the panels, and decides how far the page keys can scroll the details. The page keys go to the
+ * focused list instead if that is the list of events, or a list of nodes that is cut off on a wide screen.
+ */
 static void layout(struct ui *ui, void *state, struct view *view)
 {
     struct details *details = state;

@@ -1,5 +1,7 @@
-/* All events on the whole screen, and two pages that any key closes: what led to an event, and the results
- * of the safety checks. */
+/*
+ * The screen that shows all events, and two pages that any key closes: the causes of an event, and the
+ * results of the safety checks.
+ */
 #include "screens/screens.h"
 
 unsigned events_toggle(const struct press *press)
@@ -16,7 +18,7 @@ unsigned events_explain(const struct press *press)
     size_t count = ui_events(press->ui, press->model, list), at = ui_selected_event(press->ui, list, count);
     if (at == count || !list[at]->has_causes)
         return press_reply(press, EVENT_INFO, "what led to this event is not known");
-    press->ui->selection.event_serial = list[at]->serial; /* also if newer ones follow */
+    press->ui->selection.event_serial = list[at]->serial; /* it stays selected if newer events arrive */
     ui_open(press->ui, &why_screen);
     return REACTION_NONE;
 }

@@ -1,11 +1,11 @@
-/* The help and the keys in the manual, made from the rows of the keys. */
+/* Generates the help screen, and the list of keys in the manual page, from the screens' tables of keys. */
 #include <assert.h>
 #include <sys/param.h>
 
 #include "screens/screens.h"
 
 #define KEY_WIDTH          9
-#define LEGEND_DRONE_LINES 2 /* the last ones */
+#define LEGEND_DRONE_LINES 2 /* the last lines of the legend, which are about drones */
 
 static const char *const group_names[KEYS_GROUPS] = {
     [KEYS_CHANGE] = "Changing the cluster; what does harm asks first",
@@ -26,15 +26,15 @@ static const char *const legend[] = {
     "SLOTS     tasks, reserved CPUs or memory: the fullest",
 };
 
-/* All that the tutorial needs. With three lines of the legend, they fill the first page at 80x24. */
+/* The keys that the tutorial needs. With three lines of the legend, they fill the first page at 80x24. */
 static const char first_steps[] = "jEKRP|XWv[0rO:q";
 
-/* The lines so far, and what they are for. */
+/* The lines of the help that were collected so far, and what decides which keys are listed. */
 struct listing {
     struct help_line *lines;
     int count;
     const struct screen *const *screens;
-    /* NULL: the manual, which has all keys. */
+    /* NULL for the manual page, which lists all keys. */
     const struct ui *ui;
     const struct hive_system *sys;
     bool is_main, has_first_steps;
@@ -46,6 +46,10 @@ static void add(struct listing *listing, const struct key *key, const char *text
     listing->lines[listing->count++] = (struct help_line){key, text, is_heading};
 }
 
+/*
+ * Returns true if a key of the screen `owner` belongs in its section: the system supports the key, the key
+ * has this meaning now, and the first steps do not list it already.
+ */
 static bool is_listed(const struct listing *listing, const struct screen *owner, const struct key *key)
 {
     if (!listing->ui)
@@ -57,7 +61,10 @@ static bool is_listed(const struct listing *listing, const struct screen *owner,
            keys_find(listing->ui, screen, key->codes[0]) == key;
 }
 
-/* The keys of that group or, with KEYS_OWN, those of that screen. */
+/*
+ * Adds a heading and the keys of `group` or, with KEYS_OWN, the keys of `screen`. Adds nothing if no key is
+ * listed.
+ */
 static void add_section(struct listing *listing, enum key_group group, const struct screen *screen)
 {
     int start = listing->count;
@@ -77,7 +84,10 @@ static void add_section(struct listing *listing, enum key_group group, const str
     add(listing, NULL, "", false);
 }
 
-/* All sections, except the one that came first. */
+/*
+ * Adds the section of each group except `first`, which is already listed. The help of the main screen also
+ * gets a section for each screen's own keys.
+ */
 static void add_sections(struct listing *listing, enum key_group first)
 {
     for (enum key_group group = KEYS_CHANGE; group < KEYS_GROUPS; group++) {
@@ -158,7 +168,7 @@ void help_append_manual(struct hive_buffer *text)
 struct help {
     char find[UI_FIND_BYTES];
     int first;
-    /* From the layout: the lines, and the rows and columns of text that they fill. */
+    /* The lines, the number of rows, and the number of columns of text side by side, from the layout. */
     struct help_line lines[HELP_LINES];
     int count, rows, sides;
 };
@@ -169,6 +179,7 @@ static void scroll_by(struct help *help, int rows)
     help->first = MAX(MIN(help->first + rows, last), 0);
 }
 
+/* Handles a key in the search prompt of the help, which filters the lines while the user types. */
 static unsigned type(const struct press *press)
 {
     struct help *help = ui_layer(press->ui, &help_screen)->state;

@@ -1,5 +1,8 @@
-/* The Raft logs on the whole screen, above a list of what their entries hold. It shows a repair, the place
- * where the logs diverge, or their ends. */
+/*
+ * The screen that shows the queens' Raft logs, above a list of what their entries hold. It shows the ends of
+ * the logs, the place where they diverge, or a repair, in which a queen dropped entries that conflicted with
+ * the leader's.
+ */
 #include <inttypes.h>
 #include <sys/param.h>
 
@@ -9,15 +12,17 @@
 
 #define TERM_COLUMNS 6
 #define TEXT_COLUMNS 32
-#define KEPT_ROWS    3 /* of the list, which many dropped entries leave to those that have replaced them */
+#define KEPT_ROWS    3 /* the rows that dropped entries leave for the entries that replaced them */
 
 struct shown {
-    /* The repair that is shown, counted from the newest one; 0: the logs as they are. */
+    /* The repair that is shown, counted from 1 for the newest. 0 shows the logs as they are now. */
     int back;
-    /* The newest repair, and whether the logs diverge. After a change of either, the screen goes there. */
+    /*
+     * The time of the newest repair, and whether the logs diverge. If either changes, the screen goes there.
+     */
     int64_t newest_us;
     bool has_divergence;
-    /* From the layout; `first` is the first index of the list. */
+    /* The drawn logs and the first index in the list, from the layout. */
     struct log_strip strip;
     uint64_t first;
 };
@@ -51,7 +56,7 @@ static void layout(struct ui *ui, void *state, struct view *view)
 struct list {
     const struct view *view;
     struct cells *cells;
-    /* The rows that are left. */
+    /* The rows that are still free. */
     struct area area;
     int index_columns;
 };
@@ -77,6 +82,10 @@ static void add_row(struct list *list, uint64_t index, uint64_t term, enum style
     cells_put(list->cells, column, row.row, row.columns - column, style, state);
 }
 
+/*
+ * Adds a row for each entry that the event `drop` has removed. If room is short, the last row counts the
+ * rest.
+ */
 static void add_dropped(struct list *list, const struct hive_event *drop)
 {
     char state[HIVE_EVENT_NODES_BYTES + 64];
@@ -92,7 +101,10 @@ static void add_dropped(struct list *list, const struct hive_event *drop)
     }
 }
 
-/* A row for each term that the queens have at the index. Returns their number. */
+/*
+ * Adds a row for each distinct entry that the queens have at `index`, with the names of the queens that have
+ * it. Returns the number of these entries.
+ */
 static int add_entries(struct list *list, const struct log_strip *strip, uint64_t index)
 {
     uint64_t terms[HIVE_QUEENS];

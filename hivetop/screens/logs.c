@@ -1,5 +1,7 @@
-/* The screen with the logs of nodes, the messages of replicas, or the output of a task. Its state is a
- * struct pager, and views/messages.c draws it, as it does the panel of the main screen. */
+/*
+ * The screen that shows the logs of nodes, the messages of replicas, or the output of a task. Its state is a
+ * struct pager. views/messages.c draws it, and also the panel of logs on the main screen.
+ */
 #include <assert.h>
 #include <time.h>
 
@@ -8,12 +10,16 @@
 #include "ui/pager.h"
 #include "ui/save.h"
 
+/* Returns true unless the screen shows the output of a task. */
 static bool is_of_nodes(const struct ui *ui)
 {
     return !ui->messages || !messages_is_output(ui->messages);
 }
 
-/* From the messages of replicas or an output, it only changes to the logs. */
+/*
+ * Opens or closes the logs of the nodes. If the screen shows the messages of replicas or a task's output, it
+ * stays open and switches to the logs.
+ */
 static unsigned toggle(const struct press *press)
 {
     struct ui *ui = press->ui;
@@ -31,6 +37,7 @@ static unsigned toggle(const struct press *press)
     return REACTION_NONE;
 }
 
+/* Opens or closes the messages that the replicas send to each other. */
 static unsigned toggle_network(const struct press *press)
 {
     struct messages *messages = press->ui->messages;
@@ -52,7 +59,11 @@ static void set_pattern(struct pattern *pattern, const char *text)
     pattern_compile(pattern);
 }
 
-/* The next match is above, since the newest line is the last one. */
+/*
+ * Goes to a matching line, as the `find` function of struct search. The next match is the one above, since
+ * the newest line is at the bottom. Returns NULL on success, and otherwise the text that says why there is no
+ * match.
+ */
 static const char *find_line(const struct press *press, int direction)
 {
     struct pager *pager = press->state;
@@ -80,7 +91,10 @@ static unsigned find(const struct press *press)
                         &(struct search){pager->find.source, &pager->at, sizeof pager->at, find_line, true});
 }
 
-/* The arrows scroll the lines above a prompt. */
+/*
+ * Handles the keys that the prompts of this screen share: Up and Down scroll the log, and Enter closes the
+ * prompt.
+ */
 static unsigned prompt_key(const struct press *press)
 {
     if (press->code == KEYS_UP || press->code == KEYS_DOWN)
@@ -88,7 +102,10 @@ static unsigned prompt_key(const struct press *press)
     return press->code == KEYS_ENTER ? REACTION_BACK : REACTION_NONE;
 }
 
-/* The state is the filter from before, to which Escape returns. */
+/*
+ * Handles a key in the filter prompt, and applies the filter while it is typed. The prompt's state is the
+ * previous filter, which Escape restores.
+ */
 static unsigned type_filter(const struct press *press)
 {
     if (press->code == KEYS_EDITED || press->code == KEYS_ESCAPE) {
@@ -98,6 +115,7 @@ static unsigned type_filter(const struct press *press)
     return prompt_key(press);
 }
 
+/* Handles a key in the prompt for a file name. Enter saves the shown lines to that file. */
 static unsigned type_path(const struct press *press)
 {
     struct hive_buffer text = {0};
@@ -168,6 +186,7 @@ static unsigned move(const struct press *press)
     return rows ? REACTION_NONE : REACTION_NOT_MINE;
 }
 
+/* Scrolls long lines to the left or the right. */
 static unsigned shift(const struct press *press)
 {
     struct pager *pager = press->state;
@@ -230,7 +249,10 @@ static unsigned refuse_in_output(const struct press *press)
     return press_reply(press, EVENT_INFO, "this is the output of one task; l shows the logs of nodes");
 }
 
-/* The action is about the node whose log is shown. The main screen shows its effect. */
+/*
+ * Returns to the main screen, selects the node whose log was shown, and handles the key there, so that the
+ * user sees the effect of the action.
+ */
 static unsigned act_on_node(const struct press *press)
 {
     const struct messages *messages = press->ui->messages;
@@ -242,7 +264,10 @@ static unsigned act_on_node(const struct press *press)
     return keys_press(press->ui, press->model, press->code);
 }
 
-/* Clears the search, then the filter. If that leaves no line, the screen says that Esc clears the filter. */
+/*
+ * Handles Escape: clears the search, or else the filter, or else closes the screen. If no line is shown, the
+ * filter is cleared first, as the screen's hint promises.
+ */
 static unsigned clear(const struct press *press)
 {
     struct pager *pager = press->state;

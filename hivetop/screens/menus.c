@@ -1,5 +1,7 @@
-/* Menus: signals, new nodes, clusters, leaving, and the palette, which finds commands, themes and nodes as
- * one types. A line does the same as a key would, with the same questions and refusals. */
+/*
+ * The menus for signals, new nodes, clusters and quitting, and the palette, which finds commands, themes and
+ * nodes while the user types. Choosing a line does the same as its key, with the same questions and refusals.
+ */
 #include <ctype.h>
 #include <sys/param.h>
 
@@ -13,12 +15,12 @@
 
 struct menu_line {
     char text[128];
-    /* At the right: the key, the address. */
+    /* The text at the right end, such as a key or an address. */
     char hint[HIVE_ADDRESS_BYTES];
-    /* NULL: it only closes the menu. */
+    /* The function that is called when the line is chosen. If it is NULL, the line only closes the menu. */
     unsigned (*choose)(const struct press *press, const struct menu_line *line);
     int value;
-    /* In the palette: how well it matches. */
+    /* How well the line matches the text that is typed into the palette. */
     int score;
 };
 
@@ -30,6 +32,7 @@ struct menu {
     struct action target;
 };
 
+/* Carries out the line with the index `at`, and closes the menu. */
 static unsigned choose(const struct press *press, int at)
 {
     const struct menu *menu = press->state;
@@ -81,7 +84,10 @@ static void draw_row(struct cells *cells, struct area area, int row, const struc
     cells_tag(cells, area.column, row, area.columns, TAG(TAG_CHOICE, at));
 }
 
-/* The selected line is in the middle, if possible. The palette keeps its size while one types. */
+/*
+ * Draws a menu in a box, with the selected line in the middle if possible. The palette keeps its size while
+ * the user types.
+ */
 static void draw(const struct view *view, const void *state, struct cells *cells)
 {
     const struct menu *menu = state;
@@ -209,6 +215,7 @@ static unsigned choose_end(const struct press *press, const struct menu_line *li
     return REACTION_QUIT;
 }
 
+/* Handles a key in the menu for quitting: y and Ctrl-C stop the cluster, and d leaves it running. */
 static unsigned leave_key(const struct press *press)
 {
     if (press->code == 'y' || press->code == KEYS_CONTROL_C)
@@ -259,7 +266,10 @@ static unsigned choose_node(const struct press *press, const struct menu_line *l
     return REACTION_NONE;
 }
 
-/* Keeps the best lines. Equally good ones keep their order. */
+/*
+ * Inserts a line into the menu in the order of scores, after the lines with the same score. A line with a
+ * negative score is ignored, and a full menu drops its worst line.
+ */
 static void offer(struct menu *menu, int score, const struct menu_line *line)
 {
     int at = menu->count;
@@ -273,6 +283,7 @@ static void offer(struct menu *menu, int score, const struct menu_line *line)
     menu->lines[at].score = score;
 }
 
+/* Fills the menu with the commands, themes and nodes that match `filter`, the best match first. */
 static void fill_palette(const struct ui *ui, const struct model *model, const char *filter,
                          struct menu *menu)
 {
@@ -315,7 +326,7 @@ static unsigned palette_key(const struct press *press)
 
 unsigned menu_palette(const struct press *press)
 {
-    /* It has no `answers`, since it changes nothing without a further question. */
+    /* The palette has no `answers`, since it changes nothing without a further question. */
     static const struct screen palette = {MENU, .text_bytes = FILTER_BYTES, .key = palette_key};
     fill_palette(press->ui, press->model, "", ui_open(press->ui, &palette)->state);
     return REACTION_NONE;
@@ -324,17 +335,20 @@ unsigned menu_palette(const struct press *press)
 /* ---- fuzzy matching ---- */
 
 #define SCORE_LETTER 1
-#define SCORE_ROW    4 /* right after the previous match */
-#define SCORE_WORD   3 /* at the beginning of a word ... */
-#define SCORE_FIRST  5 /* ... or of the text */
-#define SCORE_LAST   1 /* at its end: "light" is the theme, not the load */
+#define SCORE_ROW    4 /* for a letter right after the previous match */
+#define SCORE_WORD   3 /* for a letter at the beginning of a word */
+#define SCORE_FIRST  5 /* for the first letter of the text */
+#define SCORE_LAST   1 /* for the last letter of the text, so that "light" finds the theme, not the load */
 
 static bool begins_word(const char *text, const char *at)
 {
     return at == text || (!isalnum((unsigned char)at[-1]) && isalnum((unsigned char)*at));
 }
 
-/* The score if each letter is matched at its first place from `from` on. */
+/*
+ * Returns the score of matching each letter of `pattern` at its earliest place in `text`, starting at `from`.
+ * Returns -1 if a letter is not found.
+ */
 static int score_from(const char *pattern, const char *text, const char *from)
 {
     int score = 0;
@@ -354,12 +368,12 @@ static int score_from(const char *pattern, const char *text, const char *from)
     return score;
 }
 
-/* The first match need not be the best ("ill" in "it will kill"), so every start is tried. */
 int fuzzy_score(const char *pattern, const char *text)
 {
     pattern += strspn(pattern, " ");
     if (!*pattern)
         return 0;
+    /* The first match need not be the best ("ill" in "it will kill"), so every start is tried. */
     int best = -1;
     for (const char *from = text; *from; from++) {
         int score = score_from(pattern, text, from);

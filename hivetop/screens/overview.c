@@ -20,7 +20,10 @@ static unsigned move(const struct press *press)
     return REACTION_NONE;
 }
 
-/* Skips panels without nodes, and the events if the details cover them. */
+/*
+ * Moves the focus to the next panel, or to the previous one if the argument is -1. Skips panels without
+ * nodes, and the events if the details cover them.
+ */
 static unsigned next_panel(const struct press *press)
 {
     struct ui *ui = press->ui;
@@ -41,6 +44,7 @@ static unsigned next_panel(const struct press *press)
     return REACTION_NONE;
 }
 
+/* Marks or unmarks the selected node, and moves the selection to the next node. */
 static unsigned mark(const struct press *press)
 {
     const struct node *node = ui_selected(press->ui, press->model);
@@ -67,6 +71,7 @@ static unsigned go_to_problem(const struct press *press)
     return REACTION_NONE;
 }
 
+/* Requests that the selected node's address be copied to the clipboard. */
 static unsigned copy(const struct press *press)
 {
     const struct node *node = ui_selected(press->ui, press->model);
@@ -79,6 +84,7 @@ static unsigned copy(const struct press *press)
 
 /* ---- the lists ---- */
 
+/* Turns the filter on or off, which hides the nodes that are well. */
 static unsigned filter(const struct press *press)
 {
     press->ui->lists.is_filtered = !press->ui->lists.is_filtered;
@@ -99,7 +105,9 @@ static unsigned sort_by(const struct press *press, enum sort_column column, bool
     return REACTION_CONFIG;
 }
 
-/* By the next column or the previous one (-1), or in the reverse order (0). */
+/*
+ * Sorts the nodes by the next column (argument 1) or the previous column (-1), or reverses their order (0).
+ */
 static unsigned sort(const struct press *press)
 {
     const struct lists *lists = &press->ui->lists;
@@ -118,11 +126,13 @@ static unsigned sort(const struct press *press)
 
 /* ---- the dashboard ---- */
 
+/* Returns the reaction that the key's row has as its argument. */
 static unsigned react(const struct press *press)
 {
     return (unsigned)press->argument;
 }
 
+/* Requests the move in time that the key's row has as its argument. */
 static unsigned seek(const struct press *press)
 {
     press->ui->request.seek = (enum seek_kind)press->argument;
@@ -156,7 +166,11 @@ static unsigned quit(const struct press *press)
     return ui_screen(press->ui) == &overview_screen ? menu_leave(press) : REACTION_BACK;
 }
 
-/* One step for each press, so that each can be seen. */
+/*
+ * Handles Escape by undoing the first of these that applies: another screen, a view of the past, the search,
+ * the focus on the events, the filter, and the marks. Each press undoes one, so that the user sees every
+ * step.
+ */
 static unsigned go_back(const struct press *press)
 {
     struct ui *ui = press->ui;
@@ -178,7 +192,10 @@ static unsigned go_back(const struct press *press)
     return REACTION_NONE;
 }
 
-/* The section, whether the key changes the cluster, and whether it works on every screen. */
+/*
+ * Each macro sets a key's section in the help, whether it changes the cluster, and whether it works on every
+ * screen.
+ */
 #define MOVE       .group = KEYS_MOVE, false, false
 #define MOVE_ALL   .group = KEYS_MOVE, false, true
 #define LOOK       .group = KEYS_LOOK, false, false
@@ -276,7 +293,10 @@ const struct shown_key overview_footer[] = {
 
 /* ---- the mouse ---- */
 
-/* The wheel scrolls the events without giving them the focus. */
+/*
+ * Handles a turn of the mouse wheel by moving the selection. Over the events, the wheel scrolls them without
+ * giving them the focus.
+ */
 static unsigned turn(const struct press *press, enum tag_kind tag)
 {
     struct selection *selection = &press->ui->selection;
@@ -291,7 +311,10 @@ static unsigned turn(const struct press *press, enum tag_kind tag)
     return REACTION_NONE;
 }
 
-/* Selects the event, or explains it if it is selected. */
+/*
+ * Selects the clicked event, or shows its causes if it is already selected. `number` counts from 1, and 0
+ * only gives the focus to the events.
+ */
 static unsigned click_event(struct ui *ui, const struct model *model, size_t number)
 {
     const struct event *list[EVENT_CAPACITY];
@@ -306,7 +329,7 @@ static unsigned click_event(struct ui *ui, const struct model *model, size_t num
     return REACTION_NONE;
 }
 
-/* Opens the list at that task. */
+/* Opens the list of tasks at the clicked task. `index` is the value of a TAG_TASK. */
 static unsigned click_task(struct ui *ui, const struct model *model, size_t index)
 {
     size_t newest = ui->newest ? ui->newest->shown_count : 0;

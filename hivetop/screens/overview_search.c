@@ -1,4 +1,4 @@
-/* Finding a node or an event. */
+/* The search on the main screen, which finds a node or an event. */
 #include <stdlib.h>
 
 #include "screens/screens.h"
@@ -6,12 +6,13 @@
 
 /* The list that is searched: the events, or the nodes in the order of the screen. */
 struct searched {
-    /* Owned; NULL: the events. */
+    /* The nodes, in an array that this struct owns. NULL if the events are searched. */
     const struct node **rows;
     const struct event *events[EVENT_CAPACITY];
     size_t count, at;
 };
 
+/* Fills `searched` with the list that has the focus, and the index of its selected item. */
 static void list_searched(const struct ui *ui, const struct model *model, struct searched *searched)
 {
     searched->rows = NULL;
@@ -29,7 +30,10 @@ static void list_searched(const struct ui *ui, const struct model *model, struct
         searched->at++;
 }
 
-/* Goes to the nearest match that is at least `first` steps away, past the end if necessary. */
+/*
+ * Selects the nearest match in the focused list that is at least `first` rows from the selection, searching
+ * down (`direction` 1) or up (-1) and wrapping around. Returns false if nothing matches.
+ */
 static bool jump(struct ui *ui, const struct model *model, int direction, size_t first)
 {
     struct searched searched;
@@ -51,8 +55,11 @@ static bool jump(struct ui *ui, const struct model *model, int direction, size_t
     return is_found;
 }
 
-/* The name of a node finds the node. If the panel does not have another text, the events have it, or the
- * nodes. */
+/*
+ * Selects the first match of a new search text. The exact name of a node selects that node. Otherwise, the
+ * focused list is searched, and then the other one of the nodes and the events. Returns false if nothing
+ * matches.
+ */
 static bool find_first(struct ui *ui, const struct model *model)
 {
     enum ui_panel panel = ui->selection.panel;
@@ -70,6 +77,7 @@ static bool find_first(struct ui *ui, const struct model *model)
     return false;
 }
 
+/* Returns true if one of the newest tasks, which the main screen lists, contains the search text. */
 static bool has_newest_task(const struct ui *ui)
 {
     for (size_t i = 0; ui->newest && i < ui->newest->shown_count; i++) {
@@ -86,7 +94,7 @@ static const char *find(const struct press *press, int direction)
         return NULL;
     bool is_found = direction ? jump(ui, press->model, direction, 1) : find_first(ui, press->model);
     if (ui->selection.panel == UI_PANEL_EVENTS && ui->lists.room[UI_PANEL_EVENTS] < 0)
-        ui_close(ui, &details_screen); /* they cover the match */
+        ui_close(ui, &details_screen); /* the details cover the match */
     if (is_found)
         return NULL;
     return has_newest_task(ui) ? "found only in the tasks: t, then /" : "not found";

@@ -1,10 +1,12 @@
-/* What the pictures of the queens have in common, and that of the last election or write, with its replay. */
+/*
+ * A picture is a screen that shows only the queens. This file has what all pictures share, and the picture of
+ * the last election or write, with its replay.
+ */
 #include "screens/screens.h"
 #include "ui/election_player.h"
 #include "views/election.h"
 #include "views/ring.h"
 
-/* If a drone was selected, a queen is selected while the picture is open. */
 unsigned picture_toggle(const struct press *press, const struct screen *picture)
 {
     struct ui *ui = press->ui;
@@ -65,6 +67,7 @@ unsigned election_toggle(const struct press *press)
     return picture_toggle(press, &election_screen);
 }
 
+/* Handles the keys of the replay: the period and the comma step through it, and Space pauses or plays it. */
 static unsigned steer_player(const struct press *press)
 {
     struct election_player *player = press->state;

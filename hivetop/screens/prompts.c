@@ -1,7 +1,7 @@
 /* The prompts that every screen has: for a text task, a note, and the name of a recording. */
 #include "screens/screens.h"
 
-/* What is done with the text, and the status if nothing is. */
+/* The reaction that Enter requests for the typed text, and the status that Escape shows. */
 struct purpose {
     unsigned reaction;
     const char *canceled;
@@ -26,6 +26,7 @@ static const struct screen task_prompt = {PROMPT, .title = "text task: "};
 static const struct screen note_prompt = {PROMPT, .title = "note: "};
 static const struct screen save_prompt = {PROMPT, .title = "save the last hour as: "};
 
+/* Opens a prompt whose text is passed on with `reaction`. The status `canceled` is shown after Escape. */
 static unsigned ask(struct ui *ui, const struct screen *prompt, unsigned reaction, const char *canceled)
 {
     *(struct purpose *)ui_open(ui, prompt)->state = (struct purpose){reaction, canceled};

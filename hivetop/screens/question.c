@@ -1,5 +1,7 @@
-/* The question before an action. Enter means no, unless yes was selected. If the majority would be lost, the
- * name of the node must be typed instead. */
+/*
+ * The dialog that asks for confirmation before an action. Enter means no, unless yes is selected. If the
+ * action would leave the cluster without a majority, the user must type the name of the node instead.
+ */
 #include <sys/param.h>
 
 #include "screens/screens.h"
@@ -16,7 +18,10 @@ static bool must_type_name(const struct model *model, const struct action *actio
     return action->kind != ACTION_RESTART && quorum_is_lost_by(model, action);
 }
 
-/* The leader, if the action cuts it off and the steps of a write can be shown; otherwise NULL. */
+/*
+ * Returns the leader if the action cuts it off and the system can show the steps of a write. Returns NULL
+ * otherwise.
+ */
 static const struct node *find_isolated_leader(const struct model *model, const struct action *action)
 {
     struct summary summary;
@@ -26,8 +31,14 @@ static const struct node *find_isolated_leader(const struct model *model, const 
     return is_isolated && hive_system_has(model_system(model), SYSTEM_EVENTS) ? summary.leader : NULL;
 }
 
-/* The launcher checks the process, too. This check reports the reason, and covers nodes that were not
- * running when the dialog was opened. */
+/*
+ * Returns true if the action's node still exists and still has the process that the action names. Otherwise,
+ * says so in the status line. The restart of a node that is not running is always allowed, and its process is
+ * cleared from the action.
+ *
+ * The launcher checks the process, too. This check reports the reason, and covers nodes that were not running
+ * when the dialog was opened.
+ */
 static bool is_still_meant(struct ui *ui, const struct model *model, struct action *action)
 {
     const struct node *node = model_node_named(model, action->node);
@@ -86,7 +97,10 @@ static unsigned cancel(const struct press *press)
     return REACTION_BACK;
 }
 
-/* After a wrong name, the question stays: otherwise, the next attempt would be keys of the main screen. */
+/*
+ * Handles a key while the user types the node's name to confirm. After a wrong name, the dialog stays open,
+ * since the main screen would otherwise take the letters of the next attempt as commands.
+ */
 static unsigned name_key(const struct press *press)
 {
     const char *name = press->ui->request.action.node;
@@ -101,6 +115,10 @@ static unsigned name_key(const struct press *press)
     return press->code == KEYS_ENTER || press->code == KEYS_ESCAPE ? cancel(press) : REACTION_NONE;
 }
 
+/*
+ * Handles a key in the dialog that asks for yes or no. If the leader is being cut off, E means yes, followed
+ * by a write to that leader.
+ */
 static unsigned choice_key(const struct press *press)
 {
     struct question *question = press->state;
@@ -117,7 +135,7 @@ static unsigned choice_key(const struct press *press)
     } else if (code != 'y' && code != 'Y' && !(code == KEYS_ENTER && question->is_yes_chosen)) {
         return cancel(press);
     }
-    /* Other queens may have failed since the question was asked: then it is asked again, for the name. */
+    /* Other queens may have failed since the dialog was opened. The user must then type the name as well. */
     bool needs_name = must_type_name(press->model, action);
     return REACTION_BACK | (needs_name ? question_ask(press) : question_confirm(press));
 }
@@ -134,7 +152,7 @@ static unsigned mouse(const struct press *press, enum tag_kind tag)
 
 /* ---- drawing ---- */
 
-/* The voters that are still up after the action. */
+/* Returns the number of voters that will still be up after the requested action. */
 static int count_left(const struct view *view)
 {
     int left = view->summary.queens_up;
@@ -146,6 +164,10 @@ static int count_left(const struct view *view)
     return left;
 }
 
+/*
+ * Writes a warning about the requested action to `text`, such as the loss of the majority or of the leader.
+ * The text is empty if there is nothing to warn of.
+ */
 static void warn(const struct view *view, char *text, size_t bytes)
 {
     const struct action *action = &view->ui->request.action;
@@ -169,6 +191,7 @@ static void warn(const struct view *view, char *text, size_t bytes)
         snprintf(text, bytes, "It is down; the leader is %.60s", summary->leader->name);
 }
 
+/* Returns the line of the dialog that describes what the action will do. */
 static const char *effect(const struct action *action)
 {
     if (action->is_schedule)
@@ -199,7 +222,10 @@ void question_draw_typed(const struct view *view, struct cells *cells, struct ar
     cells->cursor_row = line.row;
 }
 
-/* If the box does not fit: one or two lines, always with the keys to press. */
+/*
+ * Draws the question in the last one or two rows, for a screen that is too small for the box. The keys to
+ * press are always shown.
+ */
 static void draw_line(const struct view *view, const struct question *question, struct cells *cells,
                       const char *text)
 {

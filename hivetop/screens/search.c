@@ -1,5 +1,7 @@
-/* The search of every screen: / opens the prompt, and n and N go on. Each typed character searches again from
- * the original position. */
+/*
+ * The incremental search that all screens share: / opens the prompt, and n and N go to the next and the
+ * previous match. After each typed character, the search starts again from the original position.
+ */
 #include "hive/memory.h"
 #include "screens/screens.h"
 
@@ -9,10 +11,12 @@ struct prompt {
     struct search search;
     /* The state of the screen that is searched. */
     void *state;
-    /* The text and the position (owned) from before the prompt. */
+    /*
+     * The search text and a copy of the position from before the prompt was opened. The prompt owns the copy.
+     */
     char last_text[UI_FIND_BYTES];
     void *start;
-    /* The result of the last attempt. */
+    /* The message of the last search if it has found nothing, or NULL. */
     const char *miss;
 };
 
@@ -22,6 +26,7 @@ static void report(const struct press *press, const struct search *search, const
         press_reply(press, EVENT_WARNING, "\"%s\": %s", search->text, miss);
 }
 
+/* Restores the position from before the prompt was opened, and searches for `text` from there. */
 static void search_again(const struct press *press, struct prompt *prompt, const char *text, int direction)
 {
     snprintf(prompt->search.text, UI_FIND_BYTES, "%.*s", UI_FIND_BYTES - 1, text);

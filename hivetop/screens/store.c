@@ -1,5 +1,7 @@
-/* The keys of the store, or one key as each queen has it, above its value: first the handlers, then the
- * drawing. ui/store.h fetches them. */
+/*
+ * The screen that lists the keys of the store, or shows one key as each queen has it, above its value. The
+ * key handlers come first, and then the drawing. ui/store.h fetches the data.
+ */
 #include "ui/store.h"
 
 #include <inttypes.h>
@@ -9,18 +11,21 @@
 #include "screens/screens.h"
 
 #define LINE_BYTES 2048
-#define SIGNS      3 /* columns for the selection and the change */
+#define SIGNS      3 /* the columns at the left that mark the selected row and changed rows */
 
-/* The open value. */
+/* The state of the screen, which describes how the open value is shown. */
 struct page {
-    /* Its form, and whether the user has chosen that. */
+    /* The format of the value, and whether the user has chosen it. */
     enum value_form form;
     bool is_form_chosen;
-    /* Its rows (owned), for this serial of the browser and this width; and those on the screen. */
+    /*
+     * The wrapped rows of the value, which the page owns. They were made for the browser's `serial` and a
+     * width of `columns`. The screen shows `height` of them, from `first_row` on.
+     */
     struct hive_buffer rows;
     unsigned serial;
     int columns, row_count, first_row, height;
-    /* The rows for the copies of the queens. */
+    /* The number of rows in the table of the queens' copies. */
     int copy_rows;
 };
 
@@ -48,6 +53,7 @@ static bool is_list(const struct ui *ui)
 
 /* ---- the prefix ---- */
 
+/* Handles a key in the prefix prompt. The list follows the typed prefix, and Escape restores the old one. */
 static unsigned type_prefix(const struct press *press)
 {
     struct store *store = press->ui->store;
@@ -70,7 +76,7 @@ static unsigned open_prefix(const struct press *press)
     return REACTION_NONE;
 }
 
-/* The selected key stays selected. */
+/* Sets the prefix of the listed keys to the first `bytes` of `text`. The selected key stays selected. */
 static void change_prefix(struct store *store, const char *text, size_t bytes)
 {
     struct window *window = &store->browser.window;
@@ -83,7 +89,10 @@ static void change_prefix(struct store *store, const char *text, size_t bytes)
         window_jump(window, &selected->key);
 }
 
-/* The length of the key up to its first slash behind the prefix, with that slash; 0: it has none. */
+/*
+ * Returns the length of the key's folder, which ends with the key's first slash after the prefix. Returns 0
+ * if there is no such slash, or if `entry` is NULL.
+ */
 static size_t group_bytes(const struct store *store, const struct key_entry *entry)
 {
     size_t from = store->prefix[0] ? strlen(store->prefix) : 1;
@@ -91,6 +100,7 @@ static size_t group_bytes(const struct store *store, const struct key_entry *ent
     return slash ? (size_t)(slash + 1 - entry->key.data) : 0;
 }
 
+/* Extends the prefix to the selected key's folder (Right), or shortens the prefix by one folder (Left). */
 static unsigned change_folder(const struct press *press)
 {
     struct store *store = press->ui->store;
@@ -145,6 +155,10 @@ static void choose_copy(struct browser *browser, size_t index)
         memcpy(browser->chosen, browser->copies[index % browser->copy_count].address, sizeof browser->chosen);
 }
 
+/*
+ * Handles Tab. In the list, skips the rest of the selected key's folder. In an open value, shows the next
+ * queen's copy, or the previous one for Shift-Tab.
+ */
 static unsigned skip(const struct press *press)
 {
     struct browser *browser = &press->ui->store->browser;
@@ -187,7 +201,10 @@ static unsigned copy_key(const struct press *press)
     return REACTION_COPY;
 }
 
-/* Closes the value. Escape then clears the prefix. */
+/*
+ * Handles Escape and q: closes the open value, or else the screen. Escape clears a prefix before it closes
+ * the screen.
+ */
 static unsigned clear(const struct press *press)
 {
     if (is_value_open(press->ui))
@@ -221,7 +238,7 @@ static const struct shown_key footer[] = {
     {.code = KEYS_TAB}, {.code = KEYS_RIGHT}, {.code = 'y'}, {0}};
 /* clang-format on */
 
-/* A click selects a row, or opens it if it is selected. */
+/* Selects the clicked key or copy. A click on the key that is already selected opens its value. */
 static unsigned mouse(const struct press *press, enum tag_kind tag)
 {
     struct browser *browser = &press->ui->store->browser;
@@ -286,7 +303,10 @@ static uint64_t index_of(const struct browser_copy *copy)
     return copy->found.count ? copy->found.items->index : 0;
 }
 
-/* A higher index than that of the source was only read a moment later. */
+/*
+ * Returns true if a queen's copy of the key is older than that of the source queen, or if the source no
+ * longer has the key. A copy with a higher index is not stale; it was only read a moment later.
+ */
 static bool is_stale(const struct browser *browser, const struct browser_copy *copy)
 {
     const struct browser_copy *source = browser_copy(browser, browser->source);
@@ -331,7 +351,9 @@ static void fill_row(const struct view *view, size_t index, int name_columns, st
         fill_key(view, index, name_columns, row);
 }
 
-/* Widens the columns for the rows [first, end). Names take only the room that the others leave. */
+/*
+ * Widens the columns to fit the rows [first, end). The names get only the room that the other columns leave.
+ */
 static void measure(const struct view *view, size_t first, size_t end, struct column *columns)
 {
     struct row row;
@@ -345,7 +367,7 @@ static void measure(const struct view *view, size_t first, size_t end, struct co
     }
 }
 
-/* Draws the titles, and the rows [first, end) below them. */
+/* Draws the column titles, and the rows [first, end) below them. */
 static void draw_table(const struct view *view, struct cells *cells, struct area area, size_t first,
                        size_t end, size_t selected)
 {
@@ -379,7 +401,7 @@ static void draw_table(const struct view *view, struct cells *cells, struct area
     }
 }
 
-/* Above the area. */
+/* Draws a heading in the row above `area`: `word` and the key at the left, and `tail` at the right. */
 static void draw_heading(struct cells *cells, struct area area, const char *word,
                          const struct hive_buffer *key, const char *tail, bool is_warning)
 {
@@ -445,6 +467,7 @@ static void draw_value(const struct view *view, const struct page *page, const s
     }
 }
 
+/* Draws the open key: its heading, the table of the queens' copies, and the value of the chosen copy. */
 static void draw_key(const struct view *view, const struct page *page, struct cells *cells, struct area area)
 {
     const struct browser *browser = &view->ui->store->browser;

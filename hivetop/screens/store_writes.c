@@ -4,9 +4,11 @@
 #include "screens/screens.h"
 #include "ui/store.h"
 
-#define QUESTION_COLUMNS 56 /* of a key */
+#define QUESTION_COLUMNS 56 /* the greatest width of a key in a question */
 
-/* NULL if the key is not on the screen, or was deleted. */
+/*
+ * Returns the entry that the screen shows for `key`, or NULL if the key is not on the screen or was deleted.
+ */
 static const struct key_entry *find_entry(const struct browser *browser, const struct hive_buffer *key)
 {
     const struct browser_copy *copy = browser_copy(browser, browser->source);
@@ -15,6 +17,7 @@ static const struct key_entry *find_entry(const struct browser *browser, const s
     return entry && entry->change != '-' ? entry : NULL;
 }
 
+/* Asks whether to put or delete the key in `store->write`. A long key is shortened for the question. */
 static unsigned confirm(const struct press *press, enum action_kind kind)
 {
     struct action *action = &press->ui->request.action;
@@ -28,7 +31,11 @@ static unsigned confirm(const struct press *press, enum action_kind kind)
     return question_ask(press);
 }
 
-/* An unedited key keeps the bytes that cannot be typed. A value is offered only if all of it can. */
+/*
+ * Makes `typed` the key of the pending put, and writes the key's current value to `value` as the default for
+ * the next prompt. A key that the user has not edited keeps its bytes that cannot be typed. The value is
+ * offered only if all of it is known and can be typed.
+ */
 static void take_typed_key(struct store *store, char *typed, char value[UI_INPUT_BYTES])
 {
     struct hive_buffer *key = &store->write.key;
@@ -53,6 +60,9 @@ static unsigned type_put(const struct press *press);
 static const struct screen key_prompt = {SCREEN_PROMPT, "put the key: ", PUT};
 static const struct screen value_prompt = {SCREEN_PROMPT, "with the value: ", PUT};
 
+/*
+ * Handles a key in the two prompts of a put. Enter leads from the key to the value, and then to the question.
+ */
 static unsigned type_put(const struct press *press)
 {
     struct ui *ui = press->ui;

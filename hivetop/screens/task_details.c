@@ -1,4 +1,4 @@
-/* The details of the selected task, above the list. */
+/* The screen with the details of the selected task, which opens on top of the list of tasks. */
 #include <sys/param.h>
 
 #include "hive/clock.h"
@@ -9,7 +9,10 @@
 #define LABEL_COLUMNS 10
 
 struct details {
-    /* The first line that is shown; and, from the layout, the last one that can be, and the rows. */
+    /*
+     * The first line that is shown; and, from the layout, the highest value of `first` and the number of
+     * rows.
+     */
     int first, first_max, rows;
 };
 
@@ -19,7 +22,10 @@ static enum style event_style(const struct task_event *event)
     return state == TASK_FAILED ? STYLE_BAD : state == TASK_LOST ? STYLE_WARNING : STYLE_NORMAL;
 }
 
-/* Lines with labels, the first of which may be above the screen. */
+/*
+ * A page of labelled lines. `line` is the next line to draw, and the lines before `first` are above the
+ * screen.
+ */
 struct page {
     struct cells *cells;
     struct area area;
@@ -45,7 +51,7 @@ static void draw_time(struct page *page, const struct tasks *tasks, const char *
     draw_field(page, label, STYLE_NORMAL, text);
 }
 
-/* Those that have not ended, the oldest first. */
+/* Draws a line for each instance of the service that has not ended, the oldest first. */
 static void draw_instances(struct page *page, const struct tasks *tasks, const struct task *service)
 {
     const char *label = "instances";
@@ -72,7 +78,7 @@ static void draw_instances(struct page *page, const struct tasks *tasks, const s
     }
 }
 
-/* What has happened to it, the newest first. */
+/* Draws the events in the task's history, the newest first. */
 static void draw_history(struct page *page, const struct tasks *tasks, const struct task *task)
 {
     for (size_t i = task->event_count; i-- > 0;) {
@@ -103,6 +109,7 @@ static void draw_service(struct page *page, const struct task *task)
         draw_field(page, "published", STYLE_NORMAL, task->published);
 }
 
+/* Draws all details of the task on the page, and returns the number of lines that they take. */
 static int draw_task(const struct tasks *tasks, const struct task *task, struct page *page)
 {
     char text[HIVE_ADDRESS_BYTES + 64], reason[HIVE_ERROR_BYTES + 64], result[TASK_RESULT_BYTES];
@@ -145,7 +152,10 @@ static int draw_task(const struct tasks *tasks, const struct task *task, struct 
     return page->line;
 }
 
-/* The selected task, with its whole text if that was received; NULL: there is none. */
+/*
+ * Returns the selected task, with its whole text if that has been received. Returns NULL if no task is
+ * selected.
+ */
 static const struct task *find_task(const struct tasks *tasks)
 {
     const struct task *task = tasks_find_selected(tasks);
@@ -190,7 +200,7 @@ static unsigned go_back(const struct press *press)
     return REACTION_BACK;
 }
 
-/* The keys that change the list return to it first. */
+/* Closes the details and passes the key to the list of tasks. This handles the keys that change that list. */
 static unsigned pass_to_list(const struct press *press)
 {
     ui_close(press->ui, &task_details_screen);

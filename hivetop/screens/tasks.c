@@ -1,4 +1,7 @@
-/* The list of tasks: its keys, then its table. ui/task_poller.h fetches them. */
+/*
+ * The screen with the list of tasks: first its key handlers, then its table. ui/task_poller.h fetches the
+ * tasks.
+ */
 #include <sys/param.h>
 
 #include "base/parse.h"
@@ -6,14 +9,14 @@
 #include "ui/program_output.h"
 #include "ui/task_poller.h"
 
-#define INDENT        "  "  /* of an instance */
-#define TEXT_COLUMNS  30    /* at least, beside figures: for a name and an address */
-#define ABOVE_COLUMNS 25    /* of ", 19999 newer above", with the rules of a heading */
+#define INDENT        "  "  /* the indentation of an instance below its service */
+#define TEXT_COLUMNS  30    /* the least width of the text beside usage figures: a name and an address */
+#define ABOVE_COLUMNS 25    /* the width of ", 19999 newer above", with the rules of a heading */
 #define LONG_MS       60000 /* from here on, durations are in minutes, like ages */
 
 struct list {
     char find[UI_FIND_BYTES];
-    /* From the layout. */
+    /* The number of rows and the scroll position, from the layout. */
     int rows;
     struct scroll scroll;
 };
@@ -36,7 +39,9 @@ static unsigned toggle(const struct press *press)
         output_open(ui->output, "", "");
     ui_close(ui, &task_details_screen);
     tasks_update(ui->tasks);
-    /* The second line refers to the tasks, where the cause may be far down. */
+    /*
+     * If the alert on the main screen is about a task, select that task, which may be far down in the list.
+     */
     if (ui_shows(ui, SHOWS_OVERVIEW) && !ui->tasks->selected && ui->unfinished &&
         has_task_problem(press->model))
         tasks_go_to_troubled(ui->tasks, ui->unfinished);
@@ -46,7 +51,10 @@ static unsigned toggle(const struct press *press)
 
 /* ---- search ---- */
 
-/* Goes on past the end of the list. */
+/*
+ * Selects a task that contains the search text, as the `find` function of struct search. The search wraps
+ * around at the ends of the list. Returns NULL on success, and "not found" otherwise.
+ */
 static const char *find_task(const struct press *press, int direction)
 {
     const struct list *list = press->state;
@@ -71,6 +79,7 @@ static unsigned find(const struct press *press)
 
 /* ---- actions ---- */
 
+/* Prepares `action` on the task as the requested action, and keeps the selection where it is. */
 static void aim(struct ui *ui, const struct task *task, struct action action)
 {
     ui->request.action = action;
@@ -79,6 +88,7 @@ static void aim(struct ui *ui, const struct task *task, struct action action)
     tasks_keep_selected(ui->tasks);
 }
 
+/* Asks whether to stop or restart the selected task, as the argument says, or says why that is impossible. */
 static unsigned ask_task(const struct press *press)
 {
     const struct task *task = tasks_find_selected(press->ui->tasks);
@@ -99,6 +109,7 @@ static unsigned ask_task(const struct press *press)
     return question_ask(press);
 }
 
+/* Handles a key in the prompt for the number of instances. Enter asks whether to scale the service. */
 static unsigned type_replicas(const struct press *press)
 {
     int64_t replicas;
@@ -116,7 +127,10 @@ static unsigned type_replicas(const struct press *press)
     return REACTION_BACK;
 }
 
-/* About the selected service, or that of the selected instance. */
+/*
+ * Asks whether to roll back the selected service, or prompts for its new number of instances, as the argument
+ * says. If an instance is selected, the action applies to its service.
+ */
 static unsigned ask_service(const struct press *press)
 {
     static const struct screen prompt = {
@@ -199,7 +213,7 @@ static unsigned filter(const struct press *press)
     return REACTION_NONE;
 }
 
-/* Clears the search, then the filter. */
+/* Handles Escape: clears the search, or else the filter, or else closes the screen. */
 static unsigned clear(const struct press *press)
 {
     struct list *list = press->state;
@@ -254,7 +268,7 @@ const struct shown_key tasks_footer[] = {
     {'0', .is_shown = ui_is_past}, {0}};
 /* clang-format on */
 
-/* A click selects a task, or opens its details if it is selected. */
+/* Selects the clicked task, or opens its details if it is already selected. */
 static unsigned mouse(const struct press *press, enum tag_kind tag)
 {
     struct tasks *tasks = press->ui->tasks;
@@ -285,7 +299,10 @@ static const struct column columns[FIELDS + 1] = {
     [TEXT] = {"TEXT", 20, 4096, 0, false, SORT_COUNT, NULL},
 };
 
-/* The time that the drone has taken so far; negative: the task was not assigned. */
+/*
+ * Returns the time from the task's assignment to its end, or to `unix_ms` if it has not ended. Returns -1 if
+ * the task has not been assigned.
+ */
 static int64_t took_ms(const struct task *task, int64_t unix_ms)
 {
     if (!task->assigned_ms)
@@ -294,7 +311,10 @@ static int64_t took_ms(const struct task *task, int64_t unix_ms)
     return end_ms > task->assigned_ms ? end_ms - task->assigned_ms : 0;
 }
 
-/* A service has its phase, unless it is steady. With a sign after it, a word has seven letters at most. */
+/*
+ * Returns the word for the task's STATE column. A service that is not steady shows its phase. If `has_sign`
+ * is true, a warning sign follows, so the word has at most seven letters.
+ */
 static const char *state_word(const struct task *task, bool has_sign)
 {
     if (task->state == TASK_SCHEDULED && has_sign)
@@ -351,7 +371,10 @@ static void format_field(const struct tasks *tasks, const struct task *task, int
     snprintf(text, bytes, "%s", word);
 }
 
-/* In the columns of result and drone, which a service does not have. */
+/*
+ * Draws how many of a service's instances are ready or, during a rollout, how many are new, with a bar. This
+ * takes the place of the columns for the result and the drone, which a service does not have.
+ */
 static void draw_progress(const struct task *service, struct cells *cells, int column, int row, int width)
 {
     char text[2 * FORMAT_BYTES];
@@ -394,7 +417,10 @@ static void draw_row(const struct tasks *tasks, const struct task *task, const c
         cells_mark(cells, area.column, area.row, area.columns);
 }
 
-/* At 80 columns, each one that the drones do not need is one more for the reason and the text. */
+/*
+ * Returns the width of the longest drone name in the list, within the limits of its column. On a screen of 80
+ * columns, the text needs every column that the names do not.
+ */
 static int longest_drone(const struct tasks *tasks)
 {
     int longest = columns[DRONE].min;
@@ -405,6 +431,7 @@ static int longest_drone(const struct tasks *tasks)
     return longest < columns[DRONE].max ? longest : columns[DRONE].max;
 }
 
+/* Returns true if any drone has reported its use of resources. */
 static bool do_drones_measure(const struct model *model)
 {
     for (size_t i = model->queen_count; i < model->node_count; i++) {
@@ -463,7 +490,7 @@ static void draw_table(const struct view *view, const struct list *list, struct 
 
 /* ---- the screen ---- */
 
-/* The task that is drawn as selected stays selected. */
+/* Keeps the highlighted task selected while the list changes, and scrolls the list to that task. */
 static void layout(struct ui *ui, void *state, struct view *view)
 {
     struct list *list = state;
@@ -471,7 +498,7 @@ static void layout(struct ui *ui, void *state, struct view *view)
     list->rows = view_below(view->panels.body, 2).rows;
     if (!tasks->selected && tasks->is_complete && !tasks->is_under_way)
         tasks_keep_selected(tasks);
-    if (list->scroll.first == 0) /* it stays at the top, where new tasks appear */
+    if (list->scroll.first == 0) /* the list stays at the top, where new tasks appear */
         list->scroll.selected = 0;
     ui_scroll(&list->scroll, tasks->selected, (int)tasks_selected(tasks), (int)tasks->shown_count,
               list->rows);
