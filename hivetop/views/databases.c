@@ -1,6 +1,10 @@
-/* The id and version of each member, and how full its database is, in the order of the members above. */
+/*
+ * The table shows the id and version of each member, and how full its database is. The members are in the
+ * same order as in the panel above.
+ */
 #include "views/databases.h"
 
+/* Formats a size in bytes. A size of 0 counts as unknown. */
 static void write_size(int64_t bytes, char text[HIVE_USAGE_TEXT_BYTES])
 {
     usage_format(USAGE_DATA, bytes ? (double)bytes : -1, text);
@@ -46,7 +50,7 @@ void view_databases(const struct view *view, struct cells *cells, struct area ar
     table_fit(columns, area.columns - indent, places);
     table_titles(cells, columns, places, area.column + indent, area.row, STYLE_HEADING, view->ui);
     view_heading(cells, area, &(struct heading){.title = title});
-    /* If not all fit, the selected member is among them. */
+    /* If not all members fit, scroll so that the selected one is visible. */
     int first = 0, room = area.rows - 1;
     for (int i = room; i < rows->count; i++)
         if (rows->nodes[i] == view->selected)

@@ -1,4 +1,4 @@
-/* The panel for systems with SYSTEM_QUOTA, in the place of the drones. */
+/* The panel of the members' databases. For systems with SYSTEM_QUOTA, it takes the place of the drones. */
 #ifndef VIEWS_DATABASES_H
 #define VIEWS_DATABASES_H
 

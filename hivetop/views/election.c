@@ -1,4 +1,7 @@
-/* The lanes of an election or a write on the screen, alone and below the picture of the cluster. */
+/*
+ * Draws the last election or write as a sequence diagram, with a vertical lane for each queen and a row for
+ * each step. The diagram is a panel of the main screen, and is also shown below the picture of the cluster.
+ */
 #include "views/election.h"
 
 #include <math.h>
@@ -9,11 +12,11 @@
 #include "views/ring.h"
 
 #define ARRIVAL            0.7 /* the part of a step in which its arrows move */
-#define PICTURE_ROWS       15  /* the lanes below the picture get few rows until it has these */
+#define PICTURE_ROWS       15  /* until the picture has this many rows, the diagram below it gets few */
 #define NARRATION_ROWS_MIN (ELECTION_HEAD_ROWS + 2)
 #define NARRATION_COLUMNS  100
 #define NEW_ELECTION_US    30000000
-#define NEW_WRITE_US       120000000 /* the user has asked for it, and reads every row */
+#define NEW_WRITE_US       120000000 /* longer, as the user has asked for the write and reads every row */
 #define WRITE_STEPS_MIN    10
 
 static const enum style tone_styles[] = {
@@ -38,6 +41,10 @@ void view_measure_election(const struct view *view, struct panels_content *conte
     }
 }
 
+/*
+ * Makes the rows of both diagrams, and chooses the one to show: the write if it has steps, or else the
+ * election.
+ */
 static void make_rows(struct election_view *shown)
 {
     election_draw(shown->election);
@@ -45,6 +52,10 @@ static void make_rows(struct election_view *shown)
     shown->lanes = shown->write->count ? &shown->write->lanes : &shown->election->lanes;
 }
 
+/*
+ * Converts a position (see ui/election_player.h) into the number of steps that have begun and the progress of
+ * the last one. Also records whether the queens' timers and messages are to be fetched.
+ */
 static void set_position(struct ui *ui, struct view *view, double position, bool wants_motion)
 {
     struct election_view *shown = &view->election;
@@ -92,6 +103,7 @@ static void put(const struct sheet *sheet, int column, int row, enum style style
                   sheet->area.columns - column, style, text);
 }
 
+/* Writes the note beside the names of the lanes, such as how many votes win or how many lanes are hidden. */
 static void write_note(const struct election_view *shown, int hidden, char *note, size_t bytes)
 {
     const struct election *election = shown->election;
@@ -108,6 +120,10 @@ static void write_note(const struct election_view *shown, int hidden, char *note
             format_append(note, bytes, "; ? no answer");
 }
 
+/*
+ * Draws the queens' names above their lanes, in the style of their states in the row `last`, and then the
+ * note.
+ */
 static void draw_names(const struct sheet *sheet, const struct view *view, const struct lanes_row *last)
 {
     static const enum style styles[] = {[LANES_LINE_UP] = STYLE_HEADING,
@@ -149,7 +165,7 @@ static void draw_glyphs(const struct sheet *sheet, int at, const struct lanes_ro
             put(sheet, sheet->layout.lanes_column + i, at, tone_styles[glyphs[i].tone], glyphs[i].text);
 }
 
-/* The lanes as they are after that row. */
+/* Draws only the lanes' vertical lines in the screen row `at`, in the state that they have after `row`. */
 static void draw_lines(const struct sheet *sheet, int at, const struct lanes_row *row)
 {
     struct lanes_row bare = {0};
@@ -177,7 +193,10 @@ static void draw_row(const struct sheet *sheet, int at, const struct lanes_row *
         lanes_text(row, layout));
 }
 
-/* With room to spare, all steps are set apart, or at least each request with its answers. */
+/*
+ * Returns true if an empty row is drawn before `step`. If `room` allows it, all steps are set apart, or at
+ * least each request together with its answers.
+ */
 static bool has_gap_before(const struct lanes *lanes, int step, int room)
 {
     int rows = lanes->row_count;
@@ -186,7 +205,7 @@ static bool has_gap_before(const struct lanes *lanes, int step, int room)
     return 2 * lanes->row_count - 1 <= room || (rows <= room && !lanes->rows[step].is_answer);
 }
 
-/* The names, and as many rows up to the present step as fit. */
+/* Draws the queens' names, and the latest rows that fit, up to the current step. */
 static void draw_lanes(const struct view *view, struct cells *cells, struct area area)
 {
     const struct election_view *shown = &view->election;
@@ -239,6 +258,10 @@ void view_election(const struct view *view, struct cells *cells, struct area are
 
 /* ---- the picture ---- */
 
+/*
+ * Draws the heading and the ring of queens, at the current step during a replay and otherwise as they are
+ * now.
+ */
 static void draw_picture(const struct view *view, struct cells *cells, struct area area,
                          const struct heading *heading)
 {
@@ -261,6 +284,9 @@ void view_cluster(const struct view *view, struct cells *cells, struct area area
         draw_picture(view, cells, area, &heading);
 }
 
+/*
+ * Returns the note that says whether the picture shows live timers and messages, or NULL if there is no note.
+ */
 static const char *note_of_present(const struct view *view)
 {
     if (!ring_has_motion(view))
@@ -272,6 +298,9 @@ static const char *note_of_present(const struct view *view)
                : "live; W shows messages in slow motion";
 }
 
+/*
+ * Returns how many of the screen's `rows` go to a diagram of `steps` steps below the picture, or 0 for none.
+ */
 static int narration_rows(int steps, int rows)
 {
     int most = rows - PICTURE_ROWS - 1, wanted = ELECTION_HEAD_ROWS + steps;

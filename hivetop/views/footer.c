@@ -1,14 +1,19 @@
-/* The last line: the most important keys of the screen, or the text that is being typed. */
+/*
+ * The footer is the last line of the screen. It shows the most important keys, or the text that is being
+ * typed.
+ */
 #include <ctype.h>
 
 #include "ui/keys.h"
 #include "views/view.h"
 
 #define GAP       3 /* between the two groups of keys */
-#define MOST_KEYS 8 /* in the left group; with help and quit, ten */
+#define MOST_KEYS 8 /* the most keys in the left group; with help and quit, there are ten */
 
-/* Draws "word" behind the key's name if both fit at `used`. Returns the columns that are used then. Without
- * cells, they are only counted. */
+/*
+ * Draws a key's name and its word after the `used` columns of the area, if both fit. Returns the new number
+ * of used columns. If `cells` is NULL, the columns are only counted.
+ */
 static int draw_key(const struct shown_key *shown, const struct key *key, bool is_faint, struct cells *cells,
                     struct area area, int used)
 {
@@ -32,6 +37,7 @@ static int draw_key(const struct shown_key *shown, const struct key *key, bool i
     return column + width;
 }
 
+/* Returns true if the cluster's system supports the key, and the user has the right to use it. */
 static bool is_usable(const struct view *view, const struct key *key)
 {
     const struct ui *ui = view->ui;
@@ -40,7 +46,10 @@ static bool is_usable(const struct view *view, const struct key *key)
            !(key->changes && ui->rights.is_readonly) && !(is_for_node && ui->rights.no_actions);
 }
 
-/* Draws as many keys as there is room for. Changes are faint in the past, which cannot be changed. */
+/*
+ * Draws as many of the keys in `shown` as fit, and returns the number of columns used. While the past is
+ * shown, keys that change the cluster are faint. If `cells` is NULL, the columns are only counted.
+ */
 static int draw_keys(const struct view *view, const struct shown_key *shown, struct cells *cells,
                      struct area area)
 {
@@ -60,7 +69,7 @@ static int draw_keys(const struct view *view, const struct shown_key *shown, str
     return used;
 }
 
-/* Help and the way out are at the right end of every screen. */
+/* Draws the keys of the current screen at the left, and the keys for help and quit at the right. */
 void view_footer(const struct view *view, struct cells *cells, struct area area)
 {
     const struct screen *screen = ui_screen(view->ui);
@@ -75,7 +84,10 @@ void view_footer(const struct view *view, struct cells *cells, struct area area)
     draw_keys(view, screen->footer, cells, area);
 }
 
-/* If the text is too long, the part around the cursor is shown. */
+/*
+ * Draws `label` and the text that is being typed. If the text is too long, the part around the cursor is
+ * shown.
+ */
 void view_input(const struct view *view, struct cells *cells, struct area area, const char *label)
 {
     const char *text = view->ui->top->text;

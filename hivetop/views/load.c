@@ -1,4 +1,4 @@
-/* The line with what the launcher's own client sees. */
+/* Draws the line with the figures of the launcher's load, as its client measures them. */
 #include "views/view.h"
 
 void view_load(const struct view *view, struct cells *cells, struct area area)

@@ -1,19 +1,21 @@
-/* One notice is shown at a time: the most urgent. The marks or a tip follow advice, but wait until the result
- * of a key is gone. */
+/*
+ * One notice is shown at a time, the most urgent one. The list of marked nodes or a tip is appended to
+ * advice, but is not shown together with the result of a key.
+ */
 #include "views/notice.h"
 
 #include "ui/raft_log.h"
 
-#define KEPT_ROWS  5  /* for the first two lines, a heading, one row and the footer */
-#define ROOMY_ROWS 12 /* a lower screen has notices only in reply to a key */
+#define KEPT_ROWS  5  /* left free for the first two lines, a heading, one row and the footer */
+#define ROOMY_ROWS 12 /* a screen with fewer rows shows notices only in reply to a key */
 
 static void set(struct notice *notice, enum style style, const char *text)
 {
-    notice->style = style == STYLE_NORMAL ? STYLE_HEADING : style; /* unlike the panel above it */
+    notice->style = style == STYLE_NORMAL ? STYLE_HEADING : style; /* to stand out from the panel above */
     snprintf(notice->text, sizeof notice->text, "%s", text);
 }
 
-/* The style applies if this is the first sentence. */
+/* Appends a sentence to the notice. `style` applies only if this is the first sentence. */
 static void add_sentence(struct notice *notice, enum style style, const char *text)
 {
     if (notice->text[0])
@@ -29,6 +31,7 @@ static bool can_act(const struct view *view)
            !ui->is_print_out && !view->is_past;
 }
 
+/* Appends the names of the marked nodes to the notice. Returns false if no node is marked. */
 static bool write_marks(const struct view *view, struct notice *notice)
 {
     const struct node *marked[UI_MARKS];
@@ -47,7 +50,7 @@ static bool write_marks(const struct view *view, struct notice *notice)
 
 struct tip {
     bool applies;
-    /* The node that has to be selected; NULL: any. */
+    /* The node that the user has to select, or NULL if any node will do. */
     const struct node *target;
     const char *text;
 };
@@ -82,8 +85,10 @@ static struct tip next_tip(const struct view *view)
     return *tip;
 }
 
-/* Adds a tip, if its keys would work now. The tips do harm, so they are only for a cluster to play with: one
- * that keeps no data, and runs no programs. */
+/*
+ * Appends the next tip to the notice, if its keys would work now. The tips inject faults, so they are shown
+ * only for a disposable cluster, which keeps no data and runs no programs.
+ */
 static void write_tip(const struct view *view, struct notice *notice)
 {
     const struct ui *ui = view->ui;

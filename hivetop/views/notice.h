@@ -1,5 +1,7 @@
-/* The lines above the footer: the result of the last key, advice that the second line has no room for, or
- * what to try. They take rows only while there is something to say. */
+/*
+ * The notice is the text above the footer: the result of the last key, advice that does not fit into the
+ * second line, or a tip on what to try. It takes rows only while it has text.
+ */
 #ifndef VIEWS_NOTICE_H
 #define VIEWS_NOTICE_H
 
@@ -8,11 +10,14 @@
 struct notice {
     char text[UI_INPUT_BYTES];
     enum style style;
-    /* 0: there is no notice. */
+    /* The number of rows that the notice takes, or 0 if there is no notice. */
     int rows;
 };
 
-/* For a screen of that size. It does not need `view->rows`. */
+/*
+ * Composes the notice for a screen of the given size. This may be called before the layout has set
+ * `view->rows`.
+ */
 void notice_make(const struct view *view, int columns, int rows, struct notice *notice);
 
 void notice_draw(const struct notice *notice, struct cells *cells, struct area area);

@@ -1,5 +1,8 @@
-/* The most important panels come first: the header, how the cluster is, the queens, the last line; then the
- * drones, the election and the events. If there is not enough room, the last of them are left out. */
+/*
+ * Divides the main screen into panels. They get room in the order of their importance: the header, the
+ * cluster's status, the queens and the footer; then the drones, the election and the events. If there is not
+ * enough room, the last of them are left out.
+ */
 #include <sys/param.h>
 
 #include "views/layout.h"
@@ -8,34 +11,37 @@
 #define PANEL_ROWS         2  /* a heading and one line; a panel with less is left out */
 #define FULL_ROWS          24 /* from this height on, each panel keeps some rows */
 #define AIRY_ROWS          36 /* from this height on, there is an empty line between panels */
-#define LOG_AIRY_ROWS      39 /* the same with the logs, which matter more than those lines */
+#define LOG_AIRY_ROWS      39 /* replaces AIRY_ROWS if the Raft logs are shown, which matter more */
 #define EVENTS_ROWS        5
 #define DETAILS_ROWS       12
 #define DRONE_DETAILS_ROWS 8
 #define EVENTS_ROWS_MIN    3
-#define LISTS_ROWS         6 /* of the events, and the tasks beside them */
+#define LISTS_ROWS         6 /* for the events, and the tasks beside them */
 #define ELECTION_ROWS_MIN  4
-#define OLD_ELECTION_ROWS  8  /* enough for one that is no longer new */
+#define OLD_ELECTION_ROWS  8  /* enough for an election that is no longer recent */
 #define ROOMY_ROWS         12 /* for a usual election and some events */
-#define STAGE_ROWS         17 /* of the election beside the picture of the cluster */
+#define STAGE_ROWS         17 /* for the election beside the picture of the cluster */
 #define STAGE_ROWS_MIN     14
 #define LANES_COLUMNS      53 /* for the times and texts of an election */
 #define LANE_COLUMNS       4
-#define LANES_MIN          5 /* fewer get the same width */
+#define LANES_MIN          5 /* fewer lanes get as much width as this many */
 #define COLUMN_GAP         2
-#define NOTICE_ROWS        1 /* usually, at most */
+#define NOTICE_ROWS        1 /* the height that a notice rarely exceeds */
 #define COMMITS_ROWS       4
-#define COMMITS_ROWS_MIN   3 /* beside the logs */
+#define COMMITS_ROWS_MIN   3 /* beside the Raft logs */
 
-/* A panel of a column, in order of importance. */
+/* A panel's claim to the rows of a column. An array of these is in the order of importance. */
 struct share {
     struct area *area;
     int wanted;
-    /* Rows that the panels before it leave to it. */
+    /* The number of rows that the more important panels must leave for this one. */
     int kept;
 };
 
-/* Divides `room` rows among the panels. */
+/*
+ * Divides `room` rows among the panels, in their order. Each panel gets the rows that it wants, as far as the
+ * later panels keep theirs. A panel that would be too small gets no rows.
+ */
 static void divide(const struct share *shares, int count, int room)
 {
     int kept = 0;
@@ -63,7 +69,10 @@ static void stack(struct area *const areas[], int count, struct area column, int
     }
 }
 
-/* The details of a narrow screen replace the events and, if necessary, the other nodes. */
+/*
+ * Lays out a narrow screen with open details. These replace the events and, if necessary, the list of nodes
+ * that does not have the selection.
+ */
 static void make_details(struct area body, const struct panels_content *content, struct panels *panels)
 {
     bool is_drone = content->drones_first;
@@ -79,7 +88,10 @@ static void make_details(struct area body, const struct panels_content *content,
     stack(areas, 3, body, 0);
 }
 
-/* Takes rows from the top of a column. Too few for a panel are not left over. */
+/*
+ * Removes `rows` rows and a gap from the top of `column`, and returns the area of these rows. If the rest
+ * would be too small for a panel, the returned area includes the rest.
+ */
 static struct area take_rows(struct area *column, int rows, int gap)
 {
     struct area taken = *column;
@@ -92,7 +104,7 @@ static struct area take_rows(struct area *column, int rows, int gap)
     return taken;
 }
 
-/* Takes all but `columns` from the right of an area. */
+/* Narrows `area` to `columns` columns, and returns the part at its right, after a gap. */
 static struct area take_right(struct area *area, int columns)
 {
     struct area right = {area->column + columns + COLUMN_GAP, area->row, area->columns - columns - COLUMN_GAP,
@@ -101,7 +113,10 @@ static struct area take_right(struct area *area, int columns)
     return right;
 }
 
-/* The election's part of a column, in which it leaves `kept` rows to the other panels if it can. */
+/*
+ * Returns how many of a column's `rows` the election gets. It leaves `kept` rows to the other panels, unless
+ * it is recent and needs them.
+ */
 static int election_rows(const struct panels_content *content, int rows, int kept)
 {
     int least = content->election_rows_min;
@@ -112,14 +127,17 @@ static int election_rows(const struct panels_content *content, int rows, int kep
     return content->is_election_new && rows >= ELECTION_ROWS_MIN ? rows : 0;
 }
 
-/* Where a wide screen is divided: in the middle, unless the lanes need more. */
+/*
+ * Returns the width of the left part of a wide screen: half of `columns`, unless the election's lanes need
+ * more.
+ */
 static int left_columns(int columns, const struct panels_content *content)
 {
     int wanted = LANES_COLUMNS + LANE_COLUMNS * MAX(content->queens, LANES_MIN);
     return content->has_details || wanted > columns * 2 / 3 ? columns / 2 : MAX(columns / 2, wanted);
 }
 
-/* The details at the right, with the logs of the same node. */
+/* Places the details in the right half of `below`, above the log of the same node, and narrows `below`. */
 static void make_side(struct area *below, const struct panels_content *content, struct panels *panels)
 {
     struct area right = take_right(below, below->columns / 2);
@@ -128,7 +146,10 @@ static void make_side(struct area *below, const struct panels_content *content, 
     panels->messages = right;
 }
 
-/* The election, and beside it the picture of the cluster. False: there is no room for that. */
+/*
+ * Places the election and the picture of the cluster side by side at the top of `below`, and removes their
+ * rows from `below`. Returns false if there is no picture, or no room for it.
+ */
 static bool make_stage(struct area *below, const struct panels_content *content, int gap,
                        struct panels *panels)
 {
@@ -147,7 +168,7 @@ static bool make_stage(struct area *below, const struct panels_content *content,
     return true;
 }
 
-/* Everything below the nodes of a wide screen. */
+/* Lays out the panels below the lists of nodes on a wide screen. */
 static void make_wide(struct area below, const struct panels_content *content, int gap, struct panels *panels)
 {
     if (content->has_details)
@@ -168,7 +189,7 @@ static void make_wide(struct area below, const struct panels_content *content, i
     panels->events = below;
 }
 
-/* At the right of the drones, below the timeline. */
+/* Places the panel of commits at the right of the drones, or in their place if the system has no drones. */
 static void make_commits(const struct panels_content *content, struct panels *panels)
 {
     if (!content->lacks_drones) {
@@ -179,7 +200,7 @@ static void make_commits(const struct panels_content *content, struct panels *pa
     panels->drones.rows = 0;
 }
 
-/* The rows that long lists of nodes leave to the panels below them. */
+/* Returns the number of rows that long lists of nodes must leave for the panels below them. */
 static int rows_kept_below(int rows, const struct panels_content *content, bool is_wide)
 {
     int kept = EVENTS_ROWS;
@@ -195,7 +216,7 @@ static int gap_rows(struct area body, const struct panels_content *content)
     return body.rows + content->notice_rows >= AIRY_ROWS - 3;
 }
 
-/* Everything below the nodes. */
+/* Lays out the panels below the lists of nodes. */
 static void make_below(struct area below, const struct panels_content *content, bool is_wide, int gap,
                        struct panels *panels)
 {
@@ -214,6 +235,7 @@ static int drone_rows(const struct panels_content *content)
     return !content->lacks_drones + content->drones - MAX(content->idle_drones - 1, 0);
 }
 
+/* Lays out the queens, the drones and the panels below them, without the panel of Raft logs. */
 static void make_body(struct area body, const struct panels_content *content, bool is_wide, bool is_full,
                       struct panels *panels)
 {
@@ -240,9 +262,11 @@ static void make_body(struct area body, const struct panels_content *content, bo
     make_below(below, content, is_wide, gap, panels);
 }
 
-/* The same with the ends of the logs: below the drones or, on a wide screen, left of them and the commits.
- * False: the election, its picture or the events would lack room. Notices do not count, since they come and
- * go. */
+/*
+ * Lays out the body as make_body does, and adds the panel of Raft logs: below the drones or, on a wide
+ * screen, at the left of the drones and the commits. Returns false and changes nothing if the election, its
+ * picture or the events would lack room. The notice does not count for that, since it comes and goes.
+ */
 static bool make_with_log(struct area body, const struct panels_content *content, bool is_wide,
                           struct panels *panels)
 {

@@ -1,5 +1,7 @@
-/* A frame is made in two steps. The layouts of the open screens may change their state, and fill the view.
- * Then the frame is drawn from the view, which is constant. */
+/*
+ * A frame is made in two steps. First, the layout functions of the open screens update their states and fill
+ * the view. Then the frame is drawn from the view, which no longer changes.
+ */
 #include <assert.h>
 #include <sys/param.h>
 
@@ -9,7 +11,10 @@
 #include "views/layout.h"
 #include "views/notice.h"
 
-/* The places on a screen that has no layout of its own for them. */
+/*
+ * Returns the default areas of the header, body, notice and footer, for screens that do not lay out their
+ * own.
+ */
 static struct panels usual_panels(int columns, int rows, int notice_rows)
 {
     int page = rows - notice_rows;
@@ -22,6 +27,10 @@ static struct panels usual_panels(int columns, int rows, int notice_rows)
                            .prompt = {0, rows - 1, columns, 1}};
 }
 
+/*
+ * Draws the full screen in `layer` with the header, footer and notice around it, and then the overlays above
+ * it.
+ */
 static void draw(const struct view *view, const struct layer *layer, const struct notice *notice,
                  struct cells *cells)
 {

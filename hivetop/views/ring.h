@@ -1,5 +1,8 @@
-/* The picture of the cluster: the queens in a ring, their links, and messages on the way. ring_content.c
- * fills it with the present or with a step of an election or a write, and ring.c draws it. */
+/*
+ * The picture of the cluster shows the queens in a ring, their links, and the messages in flight.
+ * ring_content.c fills a struct ring with the present state, or with one step of an election or a write.
+ * ring.c draws it.
+ */
 #ifndef VIEWS_RING_H
 #define VIEWS_RING_H
 
@@ -12,26 +15,29 @@ struct ring_node {
     char name[HIVE_NAME_BYTES];
     const char *role;
     enum style style;
-    /* 0: unknown. */
+    /* The queen's term, or 0 if it is unknown. */
     uint64_t term;
-    /* Of a candidate or leader; 0: unknown. */
+    /* The votes that a candidate or leader has received, or 0 if they are unknown. */
     int votes;
-    /* Or NULL. */
+    /* The name of the queen that this one has voted for, or NULL. */
     const char *voted_for;
-    /* It has the followed write, and perhaps knows that it is committed. */
+    /*
+     * Whether the queen has the entry of the write that is shown, and whether it knows that the entry is
+     * committed.
+     */
     bool has_entry, has_commit;
     bool has_timer;
     int64_t timer_ms;
     double timer_share;
     bool is_selected, is_marked, is_down, is_cut_off;
-    /* The nodes to which its link is cut, and those that follow it. */
+    /* The nodes to which this queen's links are cut, and the nodes that follow this queen. */
     lanes_set cuts, followers;
     uint32_t tag;
 };
 
 struct ring_message {
     int from, to;
-    /* Of its way, from 0 to 1. */
+    /* The part of the way that the message has travelled, from 0 to 1. */
     double part;
     const char *label;
     enum style style;
@@ -40,32 +46,40 @@ struct ring_message {
 struct ring {
     struct ring_node nodes[LANES_MAX];
     int count;
-    /* Votes for a majority. */
+    /* The number of votes that make a majority. */
     int needed;
-    /* The followed write, "x=1": the label of its messages. */
+    /* The text of the write that is shown, such as "x=1". It is the label of that write's messages. */
     const char *entry;
     struct ring_message messages[RING_MESSAGES];
     int message_count;
 };
 
-/* `ring` is zeroed. */
+/* Fills a zeroed `ring` with the state of the queens in the model, and their messages in flight. */
 void ring_of_present(struct ring *ring, const struct view *view);
+/* Fills a zeroed `ring` with the state of the queens at the step of the election that the view shows. */
 void ring_of_step(struct ring *ring, const struct view *view);
+/* Fills a zeroed `ring` with the state of the queens at the step of the write that the view shows. */
 void ring_of_write_step(struct ring *ring, const struct view *view);
 
-/* Of these nodes, the group with the most running ones that links join, directly or through others. */
+/*
+ * Returns the connected group among `nodes` that has the most running queens. Queens are connected if working
+ * links join them, directly or through other queens.
+ */
 lanes_set ring_largest_group(const struct ring *ring, lanes_set nodes);
 
-/* Those that are neither down nor paused. */
+/* Returns the number of queens in `nodes` that are neither down nor paused. */
 int ring_count_running(const struct ring *ring, lanes_set nodes);
 
-/* Timers and messages are known for the moment that is shown. */
+/* Returns true if the queens' timers and messages are known for the moment that is shown. */
 bool ring_has_motion(const struct view *view);
 
-/* The time in which a message is drawn on its way; 0: messages are too fast for that. */
+/*
+ * Returns the time that a drawn message takes from sender to receiver, or 0 if messages are too fast to be
+ * drawn.
+ */
 int64_t ring_travel_ms(const struct model *model);
 
-/* That many queens get frames in an area of this size. */
+/* Returns true if an area of this size has room to draw `count` queens with frames around them. */
 bool ring_fits(int count, int columns, int rows);
 
 void ring_draw(const struct ring *ring, struct cells *cells, struct area area);

@@ -1,5 +1,7 @@
-/* What the picture of the cluster shows. In the present, a message is where it must be now, because slow
- * motion gives all of them the same travel time. */
+/*
+ * Decides what the picture of the cluster shows. The position of a live message can be computed from the time
+ * at which it was sent, because slow motion gives all messages the same travel time.
+ */
 #include <stdlib.h>
 
 #include "model/last_election.h"
@@ -9,9 +11,14 @@
 
 /* The longest election timeout at normal speed, unless the cluster was started with another one. */
 #define TIMEOUT_MS 300
-/* Without slow motion, messages are drawn slower than they are. */
+/*
+ * For a system without slow motion, messages are drawn with this travel time, which is longer than the real
+ * one.
+ */
 #define RELAYED_TRAVEL_MS 400
-/* The times of a message and of its event are taken from the queen's clock in two ways. */
+/*
+ * The times of a message and of its event may differ by this much, as the queen's clock is read in two ways.
+ */
 #define SAME_MESSAGE_US 50000
 
 struct message_look {
@@ -37,7 +44,10 @@ static void add_message(struct ring *ring, int from, int to, double part, const 
             (struct ring_message){from, to, part, look->label, look->style};
 }
 
-/* Keys and clicks apply to the model's queen at that place. */
+/*
+ * Links the ring's node `at` to the model's queen with the same index: the node shows that queen's selection
+ * and mark, and a click on it selects the queen.
+ */
 static void connect_to_keys(struct ring *ring, const struct view *view, int at)
 {
     if (at >= (int)view->model->queen_count || view->ui->is_print_out)
@@ -47,6 +57,7 @@ static void connect_to_keys(struct ring *ring, const struct view *view, int at)
     ring->nodes[at].tag = TAG(TAG_NODE, at);
 }
 
+/* Marks the queens that have the write's entry after `step`, and those that know that it is committed. */
 static void show_holders(struct ring *ring, const struct write_diagram *write, const struct write_step *step)
 {
     ring->entry = write->text;
@@ -66,7 +77,10 @@ int ring_count_running(const struct ring *ring, lanes_set nodes)
     return count;
 }
 
-/* A node that is down belongs to a group, but joins no others to it. */
+/*
+ * Returns the queens that `first` reaches over working links, directly or through others. A queen that is
+ * down belongs to the group, but connects no others to it.
+ */
 static lanes_set group_of(const struct ring *ring, int first)
 {
     lanes_set group = LANES_BIT(first), before = 0;
@@ -106,7 +120,9 @@ int64_t ring_travel_ms(const struct model *model)
     return hive_system_has(model_system(model), SYSTEM_MOTION) ? RELAYED_TRAVEL_MS : 0;
 }
 
-/* The message has the entry of the followed write. */
+/*
+ * Returns true if the message from queen `from` to queen `to` carries the entry of the write that is shown.
+ */
 static bool has_entry(const struct view *view, const struct hive_sent_message *message, int from, int to)
 {
     const struct write_diagram *write = view->election.write;
@@ -118,6 +134,7 @@ static bool has_entry(const struct view *view, const struct hive_sent_message *m
     return false;
 }
 
+/* Adds the election timer of the queen `from`, and its messages that are in flight, to the ring. */
 static void add_motion(struct ring *ring, const struct view *view, int from)
 {
     const struct model *model = view->model;
@@ -146,6 +163,7 @@ static void add_motion(struct ring *ring, const struct view *view, int from)
     }
 }
 
+/* Sets the cut links, the vote, the received votes and the followers of the queen `at` from the model. */
 static void add_relations(struct ring *ring, const struct model *model, int at)
 {
     const struct node *queen = model->nodes[at];
@@ -207,7 +225,7 @@ void ring_of_present(struct ring *ring, const struct view *view)
         last_election_name(model, queen, node->name);
         connect_to_keys(ring, view, i);
         add_relations(ring, model, i);
-        if (queen->condition != CONDITION_UP) /* its delayed messages are still in its process */
+        if (queen->condition != CONDITION_UP) /* its delayed messages have not left its process */
             continue;
         node->term = queen->health.term;
         if (ring_has_motion(view))
@@ -255,6 +273,10 @@ static void apply_to_actor(struct ring *ring, const struct election_step *step, 
     }
 }
 
+/*
+ * Applies a step of the election to the roles, terms and votes in the ring. The step's effects on the
+ * receivers of its messages are applied only if `has_arrived` is true.
+ */
 static void apply_step(struct ring *ring, const struct election_step *step, bool has_arrived)
 {
     for (int i = 0; i < ring->count; i++) {
@@ -269,6 +291,7 @@ static void apply_step(struct ring *ring, const struct election_step *step, bool
         ring->nodes[step->candidate].votes = step->votes;
 }
 
+/* Marks the cut links, and the queens that are down, paused or leaders, as `scene` describes them. */
 static void apply_scene(struct ring *ring, const struct lanes_scene *scene)
 {
     lanes_set cut_off = scene_cut_off(scene, ring->count, ring->needed);
@@ -286,6 +309,7 @@ static void apply_scene(struct ring *ring, const struct lanes_scene *scene)
     }
 }
 
+/* Initializes every node of the ring as a follower in `term`, with its name from the diagram. */
 static void add_followers(struct ring *ring, const struct view *view, uint64_t term)
 {
     for (int i = 0; i < ring->count; i++) {
@@ -327,7 +351,7 @@ void ring_of_step(struct ring *ring, const struct view *view)
     add_arrows(ring, last->actors, last->reached, shown->progress, step_looks[last->kind]);
 }
 
-/* The client has no place in the ring, so its messages are only in the lanes. */
+/* The client has no place in the ring, so its messages appear only in the diagram. */
 void ring_of_write_step(struct ring *ring, const struct view *view)
 {
     const struct message_look step_looks[WRITE_STEP_KINDS] = {

@@ -1,11 +1,14 @@
-/* The tasks on the main screen, and what that panel has in common with their own screen. */
+/* Draws the panel of tasks on the main screen, and has what that panel shares with the screen of tasks. */
 #include "ui/task_poller.h"
 #include "views/view.h"
 
 #define AGE_COLUMNS  4
 #define NAME_COLUMNS 6
 
-/* It has failed, or does not run although it should. If it was stopped, somebody wanted that. */
+/*
+ * Returns true if the task has failed, or does not run although it should. A stopped task is not troubled,
+ * since a user has stopped it on purpose.
+ */
 static bool is_troubled(const struct task *task, int64_t now_ms)
 {
     if (task->state == TASK_SCHEDULED)
@@ -58,11 +61,14 @@ const struct task *view_running_task(const struct view *view, const struct node 
     return task;
 }
 
+/*
+ * Draws one task's row in the panel: its age, its drone, and its name or text with the reason for its state.
+ */
 static void draw_newest(const struct view *view, const struct task *task, int drone_columns,
                         struct cells *cells, struct area area)
 {
     const struct tasks *tasks = view->ui->newest;
-    task = tasks_with_instances(view->ui->unfinished, task); /* `newest` does not have all of them */
+    task = tasks_with_instances(view->ui->unfinished, task); /* `newest` lacks some instances */
     char age[FORMAT_BYTES], reason[TASK_TEXT_BYTES + 64], text[2 * TASK_TEXT_BYTES + 80];
     int64_t unix_ms = tasks_now_ms(tasks), since_ms = unix_ms - task->submitted_ms;
     enum style style = view_task_style(tasks, task);
@@ -77,7 +83,7 @@ static void draw_newest(const struct view *view, const struct task *task, int dr
     task_reason(task, unix_ms, reason, sizeof reason);
     if ((task->state == TASK_STOPPED || task->state == TASK_HELD) && !reason[0])
         snprintf(reason, sizeof reason, "%s", task_state_names[task->state]);
-    /* The exit code, which has no column here. */
+    /* The detail has the exit code, which has no column here. */
     const char *end = is_bad && !strstr(reason, task->detail) ? task->detail : "";
     snprintf(text, sizeof text, "%s%s%s%s%s", task->name[0] ? task->name : task->text, end[0] ? ": " : "",
              end,
@@ -91,7 +97,9 @@ static void draw_newest(const struct view *view, const struct task *task, int dr
 
 #define NEWEST_ROWS 64
 
-/* The service that has a row instead of this instance. NULL: the task has its own. */
+/*
+ * Returns the service whose row stands for this instance in the panel, or NULL if the task gets its own row.
+ */
 static const struct task *service_of(const struct view *view, const struct task *task)
 {
     const struct tasks *newest = view->ui->newest, *all = view->ui->unfinished;
@@ -105,11 +113,14 @@ static const struct task *service_of(const struct view *view, const struct task 
 
 struct newest_row {
     const struct task *task;
-    /* For a click: see TAG_TASK. */
+    /* The value of the row's TAG_TASK, which identifies the task in a click. */
     size_t index;
 };
 
-/* Adds the task, or the service instead of an instance, unless it is there already. Returns the new count. */
+/*
+ * Appends the task to the `count` rows, or its service if that stands for the task, unless it is already
+ * listed. Returns the new number of rows.
+ */
 static int add_row(const struct view *view, const struct task *task, size_t index, struct newest_row *rows,
                    int count)
 {
@@ -121,8 +132,10 @@ static int add_row(const struct view *view, const struct task *task, size_t inde
     return count + (at == count);
 }
 
-/* Unfinished tasks that need attention, in half of the rows at most; then the newest tasks. Returns their
- * number, `most` at most. */
+/*
+ * Fills `rows` with at most `most` tasks for the panel, and returns their number. Unfinished tasks that need
+ * attention come first, in up to half of the rows. The newest tasks follow.
+ */
 static int list_newest(const struct view *view, int most, struct newest_row rows[NEWEST_ROWS])
 {
     const struct tasks *tasks = view->ui->newest, *all = view->ui->unfinished;

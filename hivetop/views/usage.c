@@ -1,4 +1,6 @@
-/* Rows of nodes have whole percents, so that nothing moves while the cluster is idle. */
+/*
+ * The rows of nodes show the processor in whole percents, so that nothing changes while the cluster is idle.
+ */
 #include "views/usage.h"
 
 #define VALUE_COLUMNS 7
@@ -29,7 +31,11 @@ FILL(view_fill_memory, USAGE_MEMORY)
 FILL(view_fill_data, USAGE_DATA)
 FILL(view_fill_sync, USAGE_SYNC)
 
-/* A rate is known a moment later than its companion, which must not move the columns. */
+/*
+ * Returns true if any node in `rows` reports the figure of the column `sort`, or its companion: processor and
+ * memory count together, and so do data and sync. A rate is known a moment later than its companion, and its
+ * arrival must not move the columns.
+ */
 static bool is_reported(const struct rows *rows, enum sort_column sort)
 {
     for (int i = 0; i < rows->count; i++) {
@@ -40,7 +46,10 @@ static bool is_reported(const struct rows *rows, enum sort_column sort)
     return false;
 }
 
-/* At any time in the last minute, so that a column does not come and go with each sample. */
+/*
+ * Returns true if the node's figure has been at least `value` at any time in the last minute. Looking back
+ * keeps a column from appearing and vanishing with each sample.
+ */
 static bool has_reached(const struct node *node, enum usage_figure figure, double value)
 {
     for (int age = 0; age < USAGE_SAMPLES; age++)
@@ -49,6 +58,7 @@ static bool has_reached(const struct node *node, enum usage_figure figure, doubl
     return false;
 }
 
+/* Returns true if the node's value in the column `sort` is unusual enough for that column to be shown. */
 static bool is_remarkable(const struct view *view, const struct node *node, enum sort_column sort)
 {
     switch (sort) {
@@ -68,8 +78,10 @@ static bool is_remarkable(const struct view *view, const struct node *node, enum
     }
 }
 
-/* A column is left to the details until its figure is remarkable for some node. So a panel without rows
- * has no titles of figures. */
+/*
+ * Returns true if an optional column is to be shown: its value is remarkable for some node, the rows are
+ * sorted by it, or the output is for scripts. Otherwise, only the details have the value.
+ */
 static bool is_wanted(const struct view *view, const struct rows *rows, enum sort_column sort)
 {
     for (int i = 0; i < rows->count; i++)
@@ -91,10 +103,11 @@ void view_choose_columns(const struct view *view, enum ui_panel panel, struct co
     }
 }
 
+/* Draws the recent samples of one figure as a bar graph in one line, followed by their peak. */
 static void draw_graph(struct cells *cells, struct area line, const struct usage_history *history,
                        enum usage_figure figure)
 {
-    /* Noise must not fill the graph. */
+    /* The scale has a minimum, so that noise does not fill the graph. */
     static const double least_tops[USAGE_FIGURES] = {[USAGE_CPU] = 10, 1, 1, [USAGE_SYNC] = 5000};
     int count = line.columns - PEAK_COLUMNS < USAGE_SAMPLES ? line.columns - PEAK_COLUMNS : USAGE_SAMPLES;
     char value[HIVE_USAGE_TEXT_BYTES], text[2 * HIVE_USAGE_TEXT_BYTES];
