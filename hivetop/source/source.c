@@ -25,6 +25,7 @@ static void forget_logs(struct source *source)
     source->log_count = 0;
 }
 
+/* Replaces the paths of the nodes' log files by those in the cluster state file. */
 static void take_logs(struct source *source, const struct hive_cluster_file *cluster_file)
 {
     forget_logs(source);
@@ -42,8 +43,10 @@ static void take_logs(struct source *source, const struct hive_cluster_file *clu
 #define LAST_LINE_BYTES 1024
 #define REASON_BYTES    40 /* the texts of system errors are shorter */
 
-/* The reason in the last line of a log: "No space left on device", or its beginning. Empty if it cannot be
- * read. */
+/*
+ * Writes the reason in the last line of the log at `path` to `text`. That is a short ending such as "No space
+ * left on device", or else the beginning of the message. The text is empty if the log cannot be read.
+ */
 static void read_last_message(const char *path, char *text, size_t bytes)
 {
     char *tail = hive_log_read_tail(path, 0, 1, LAST_LINE_BYTES);
@@ -73,7 +76,10 @@ static bool is_disk_full(const struct source *source)
            disk.f_bavail * disk.f_frsize < DISK_LEAST_BYTES;
 }
 
-/* Processes that have ended with an error leave the reason in their logs, unless that is on the full disk. */
+/*
+ * Records in the model why each node that has exited with an error has died. The reason comes from the end of
+ * the node's log, unless the disk is full, in which case the node could not write it.
+ */
 static void take_last_messages(const struct source *source, const struct hive_cluster_file *cluster_file,
                                struct model *model)
 {
@@ -95,7 +101,10 @@ static void take_last_messages(const struct source *source, const struct hive_cl
     }
 }
 
-/* There may be no token; tasks, events and the hashes of logs need it. */
+/*
+ * Takes the cluster's token if `source` has none yet, and sets `is_replaced` if the token has changed. A
+ * token that cannot be read is no error, since only tasks, events and the hashes of logs need it.
+ */
 static void take_token(struct source *source, const struct hive_cluster_file *cluster_file)
 {
     char token[HIVE_TOKEN_BYTES];
@@ -106,6 +115,7 @@ static void take_token(struct source *source, const struct hive_cluster_file *cl
     source->is_replaced = strcmp(source->token, token) != 0;
 }
 
+/* Updates `source` and the model from a cluster state file that was just read. */
 static void take(struct source *source, struct hive_cluster_file *cluster_file, struct model *model)
 {
     model_take_system(model, hive_system_of(cluster_file));
@@ -118,11 +128,11 @@ static void take(struct source *source, struct hive_cluster_file *cluster_file, 
     snprintf(source->suspension, sizeof source->suspension,
              "the launcher is suspended: " CONTROL_RESUME_ADVICE, (int)source->launcher.pid);
     bool is_running = hive_cluster_file_is_running(cluster_file);
-    if (is_running) /* so that nothing is guessed that the launcher reports */
+    if (is_running) /* so that the model does not guess what the launcher reports */
         model_take_launcher(model, true);
     take_last_messages(source, cluster_file, model); /* so that the event has the reason */
     model_take_cluster_file(model, cluster_file);
-    take_last_messages(source, cluster_file, model); /* of nodes that were not known before */
+    take_last_messages(source, cluster_file, model); /* for nodes that were not known before */
     model_take_launcher(model, is_running);
 }
 
@@ -150,7 +160,10 @@ out:
     return result;
 }
 
-/* Whether the list begins with a node of the cluster in HIVE_CLUSTER, as after 'launcher env'. */
+/*
+ * Returns true if the first of `addresses` is a node of the cluster that HIVE_CLUSTER names, as it is after
+ * 'launcher env'.
+ */
 static bool is_of_named_cluster(const char *addresses)
 {
     struct hive_cluster_file cluster_file = {0};
@@ -165,6 +178,10 @@ static bool is_of_named_cluster(const char *addresses)
     return is_found;
 }
 
+/*
+ * Finds a Hive cluster and adds its nodes to the model: from the launcher's state file if there is one to
+ * use, and otherwise from the addresses that hive_target_find returns.
+ */
 static int open_hive(struct source *source, const struct hive_strings *connect, const char *cluster,
                      struct model *model, struct hive_error *error)
 {
@@ -187,7 +204,10 @@ static int open_hive(struct source *source, const struct hive_strings *connect, 
     return 0;
 }
 
-/* The addresses that the client of another system would use. */
+/*
+ * Fills `access` for the addresses in the ENDPOINTS variable of another system's client. Returns 0, or
+ * -EINVAL and a message.
+ */
 static int read_endpoints(struct access *access, const struct access_options *options,
                           struct hive_error *error)
 {
@@ -201,6 +221,10 @@ static int read_endpoints(struct access *access, const struct access_options *op
     return result;
 }
 
+/*
+ * Reads the credentials for the addresses in `connect`, and opens them as a Hive cluster unless they belong
+ * to another system. In that case, `source->access.is_foreign` is set.
+ */
 static int open_addresses(struct source *source, const struct hive_strings *connect, const char *cluster,
                           const struct access_options *options, struct model *model, struct hive_error *error)
 {
@@ -212,7 +236,7 @@ static int open_addresses(struct source *source, const struct hive_strings *conn
     const char *own_authority = getenv("HIVE_TLS_CA");
     if (!result || cluster || !access->given.uses_tls || (own_authority && *own_authority))
         return result;
-    /* TLS without an authority of Hive can only be for another system. */
+    /* Without a certificate authority for Hive, TLS can only be meant for another system. */
     access_finish(access);
     access->is_foreign = true;
     return access_read(access, options, connect, error);
@@ -255,7 +279,10 @@ static bool has_changed(const struct source *source, const struct stat *now)
            now->st_mtim.tv_nsec != source->last.st_mtim.tv_nsec;
 }
 
-/* If the file cannot be read, because the cluster has ended or it is being replaced, nothing changes. */
+/*
+ * Updates the model from the cluster state file if that file has changed. Does nothing if the file cannot be
+ * read, because the cluster has ended or the file is being replaced.
+ */
 static void read_again(struct source *source, struct model *model)
 {
     struct stat now;
@@ -269,6 +296,7 @@ static void read_again(struct source *source, struct model *model)
     }
 }
 
+/* Reads the text that a lesson wants highlighted into the model. The file exists only during a lesson. */
 static void read_highlight(const struct source *source, struct model *model)
 {
     struct hive_buffer text = {0};
