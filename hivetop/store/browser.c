@@ -1,5 +1,7 @@
-/* A value is fetched only when its index has changed. After a slow or large round, the next one waits
- * longer, so that looking does not burden a cluster. */
+/*
+ * A value is fetched only when its index has changed. After a slow or large round of requests, the next round
+ * waits longer, so that browsing does not burden the cluster.
+ */
 #include "store/browser.h"
 
 #include <stdio.h>
@@ -35,6 +37,7 @@ static void reset(struct browser_poll *poll)
     *poll = (struct browser_poll){0};
 }
 
+/* Returns true if the poll is between rounds, and its next round may begin. */
 static bool is_due(const struct browser *browser, const struct browser_poll *poll)
 {
     return !poll->began_ms && poll->tick != browser->tick && browser->model->now_ms >= poll->next_ms;
@@ -46,6 +49,7 @@ static void send_call(const struct browser *browser, struct browser_poll *poll, 
     browser_send(browser, &poll->call, address);
 }
 
+/* Ends the poll's round, if one is under way, and schedules the next one by the round's duration and size. */
 static void end_round(struct browser *browser, struct browser_poll *poll)
 {
     int64_t now_ms = browser->model->now_ms;
@@ -58,7 +62,10 @@ static void end_round(struct browser *browser, struct browser_poll *poll)
     browser->has_news = true;
 }
 
-/* True if the call has succeeded, which the caller then finishes. A failure ends the round. */
+/*
+ * Returns true if the poll's call has succeeded; the caller then finishes the call. If the call has failed,
+ * records the problem, finishes the call and ends the round.
+ */
 static bool has_answer(struct browser *browser, struct browser_poll *poll)
 {
     if (!poll->call.is_done)
@@ -75,6 +82,10 @@ static bool has_answer(struct browser *browser, struct browser_poll *poll)
 
 /* ---- the list ---- */
 
+/*
+ * Chooses the queen from which keys are read: the leader, or else the running queen that has applied the
+ * most.
+ */
 static void choose_source(struct browser *browser)
 {
     struct summary summary;
@@ -91,6 +102,7 @@ static void choose_source(struct browser *browser)
     snprintf(browser->source, sizeof browser->source, "%s", address);
 }
 
+/* Passes the answer about the list of keys to the window, and sends the window's next request. */
 static void turn_list(struct browser *browser)
 {
     struct browser_poll *poll = &browser->list;
@@ -140,11 +152,13 @@ static void replace(struct key_list *list, struct key_list *next)
     *next = (struct key_list){0};
 }
 
+/* Returns true if both lists have an entry, and the two entries have the same index. */
 static bool is_same(const struct key_list *a, const struct key_list *b)
 {
     return a->count && b->count && a->items->index == b->items->index;
 }
 
+/* Stores a queen's answer about the open key in its copy. The whole value is kept only for the shown copy. */
 static void take_copy(struct browser *browser, struct browser_copy *copy)
 {
     struct key_list *found = &copy->poll.call.found;
@@ -164,6 +178,10 @@ static void take_copy(struct browser *browser, struct browser_copy *copy)
     key_call_finish(&copy->poll.call);
 }
 
+/*
+ * Polls one queen for the open key: takes its answer, and then requests the key's index or, if needed, its
+ * value.
+ */
 static void turn_copy(struct browser *browser, struct browser_copy *copy, const struct node *node)
 {
     struct browser_poll *poll = &copy->poll;
@@ -190,6 +208,7 @@ static void turn_copy(struct browser *browser, struct browser_copy *copy, const 
     send_call(browser, poll, copy->address);
 }
 
+/* Polls the time that is left on the lease of the shown copy, if that has a lease. */
 static void turn_lease(struct browser *browser)
 {
     struct browser_poll *poll = &browser->lease;

@@ -1,4 +1,4 @@
-/* JSON is indented as text, since printing the parsed document would round large numbers. */
+/* JSON is indented as text, since printing a parsed document would round large numbers. */
 #include "store/value.h"
 
 #include <cjson/cJSON.h>
@@ -52,6 +52,7 @@ static void append_indented(struct hive_buffer *text, const struct hive_buffer *
     }
 }
 
+/* Appends a hex dump of `value`, with as many bytes in each line as suit a width of `columns`. */
 static void append_hex(struct hive_buffer *text, const struct hive_buffer *value, int columns)
 {
     static const char digits[] = "0123456789abcdef";

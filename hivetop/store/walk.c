@@ -1,23 +1,31 @@
-/* Some systems take time for the whole range of a listing, so a walk widens its range step by step.
- * If a backward range has too many keys, its last ones are found by bisection, byte by byte. */
+/*
+ * In some systems, a listing takes time for its whole range, whatever its limit is. So a walk widens its
+ * range step by step. If the range of a backward walk has too many keys, the last of them are found by
+ * bisection, byte by byte.
+ */
 #include "store/walk.h"
 
 #include <assert.h>
 
 #define BACKWARD_LIMIT 200
 
+/* Returns the length to which a key of `bytes` bytes is cut in order to widen a range by one step. */
 static size_t shorter(size_t bytes)
 {
     return bytes ? bytes - 1 - bytes / 12 : 0;
 }
 
+/* Sets `bound`, where the next backward listing begins, to a prefix of `high`, but not before `low`. */
 static void widen_backward(struct walk *walk)
 {
     struct hive_buffer part = {.data = walk->high.data, .size = shorter(walk->high.size)};
     key_copy(&walk->bound, key_compare(&part, &walk->low) > 0 ? &part : &walk->low);
 }
 
-/* Chooses a bound between `low`, which is a key, and `high`; or `low`, if there is none. */
+/*
+ * Sets `bound` to a key between `low`, which exists in the store, and `high`. If there is no key between
+ * them, `bound` becomes `low`.
+ */
 static void narrow(struct walk *walk)
 {
     const unsigned char *low = (unsigned char *)walk->low.data, *high = (unsigned char *)walk->high.data;
@@ -29,7 +37,7 @@ static void narrow(struct walk *walk)
                    : at < walk->high.size ? high[at] - (at + 1 == walk->high.size)
                                           : -1;
         if (least <= most) {
-            /* Most bytes are the same in all these keys, which a single listing shows. */
+            /* Most bytes are the same in all keys of the range, and a single listing shows that. */
             unsigned char byte = (unsigned char)(at + 1 == walk->crowded_bytes ? (least + most) / 2 : least);
             hive_buffer_append(&walk->bound, &byte, 1);
             return;
@@ -84,6 +92,10 @@ static void move_entries(struct key_list *to, struct key_list *from)
     key_list_cut(from, 0);
 }
 
+/*
+ * Adds the keys of a forward listing to the walk. Returns true if the walk is complete, and otherwise moves
+ * it to the next, wider range.
+ */
 static bool take_forward(struct walk *walk, struct key_call *call)
 {
     move_entries(&walk->found, &call->found);
@@ -96,6 +108,10 @@ static bool take_forward(struct walk *walk, struct key_call *call)
     return false;
 }
 
+/*
+ * Adds the keys of a backward walk's listing to the walk or, if the range had too many keys, narrows the
+ * range. Returns true if the walk is complete.
+ */
 static bool take_backward(struct walk *walk, struct key_call *call)
 {
     if (call->has_more && call->found.count > 0) {

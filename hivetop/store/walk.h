@@ -1,35 +1,47 @@
-/* Collects the keys next to a place, in either direction, with listings that only go forward. Pure. */
+/*
+ * A walk collects the keys that follow or precede a place in the store, although the store lists keys only
+ * forward. It describes each listing and takes its answer, but does no input or output itself.
+ */
 #ifndef STORE_WALK_H
 #define STORE_WALK_H
 
 #include "systems/key_call.h"
 
-/* A zeroed one is idle. The buffers are owned, and an empty end is behind all keys. */
+/* A zeroed walk is idle. The walk owns its buffers. An empty upper bound comes after all keys. */
 struct walk {
     bool is_backward;
-    /* 0: idle. Less than KEY_CALL_LIMIT. */
+    /* The number of keys to collect, which is less than KEY_CALL_LIMIT. It is 0 if the walk is idle. */
     size_t wanted;
-    /* What is left to search: [low, high). */
+    /* The range that is left to search: [low, high). */
     struct hive_buffer low, high;
-    /* Where the next listing ends or, backward, begins. */
+    /* Where the next listing ends or, in a backward walk, begins. */
     struct hive_buffer bound;
-    /* Backward: more keys than wanted are left; and the length of `bound` when that was seen last. */
+    /*
+     * In a backward walk: whether the range has more keys than are wanted, and the length of `bound` when a
+     * listing last showed that.
+     */
     bool is_narrowing;
     size_t crowded_bytes;
     struct key_list found;
 };
 
-/* Begins to collect the first keys of [low, high). They are expected before `guess`. */
+/*
+ * Begins a walk that collects the first `wanted` keys of [low, high). The first listing ends at `guess`,
+ * before which the keys are expected.
+ */
 void walk_forward(struct walk *walk, const struct hive_buffer *low, const struct hive_buffer *guess,
                   const struct hive_buffer *high, size_t wanted);
-/* Begins to collect at least the last `wanted` ones. */
+/* Begins a walk that collects at least the last `wanted` keys of [low, high). */
 void walk_backward(struct walk *walk, const struct hive_buffer *low, const struct hive_buffer *high,
                    size_t wanted);
 void walk_finish(struct walk *walk);
 
-/* Sets verb, range and limit of the next listing. */
+/* Sets the verb, range and limit of `call` for the walk's next listing. */
 void walk_ask(const struct walk *walk, struct key_call *call);
-/* Takes its entries. True: `found` has the wanted keys, or all that there are. */
+/*
+ * Takes the entries from the answered listing `call`. Returns true if the walk is complete: `walk->found` has
+ * the wanted keys, or all that there are.
+ */
 bool walk_take(struct walk *walk, struct key_call *call);
 
 #endif

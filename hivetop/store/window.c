@@ -1,4 +1,4 @@
-/* To scroll up, a backward walk finds the new top. Rows are always read forward from the top. */
+/* To scroll up, a backward walk finds the new top. The rows are always read forward from the top. */
 #include "store/window.h"
 
 #include <string.h>
@@ -32,7 +32,6 @@ bool window_has_below(const struct window *window)
            (window->is_loaded && key_compare(&window->bottom, &window->end) != 0);
 }
 
-/* What the rows do not allow yet remains in `move`. */
 void window_move(struct window *window, long rows)
 {
     window->move += rows;
@@ -46,6 +45,7 @@ void window_move(struct window *window, long rows)
         window->move = 0;
 }
 
+/* Abandons the current walk and its pending answer, so that the rows are read again. */
 static void start_over(struct window *window)
 {
     walk_finish(&window->walk);
@@ -81,11 +81,16 @@ void window_set_prefix(struct window *window, const char *prefix)
 
 /* ---- requests ---- */
 
+/* Returns true if `key` lies in the range of the rows that are loaded. */
 static bool covers(const struct window *window, const struct hive_buffer *key)
 {
     return window->is_loaded && key_compare(key, &window->top) >= 0 && key_is_before(key, &window->bottom);
 }
 
+/*
+ * Begins a forward walk that reads the rows from `top` on. `is_near` says that they are close to the loaded
+ * rows.
+ */
 static void read_from(struct window *window, const struct hive_buffer *top, bool is_near)
 {
     key_copy(&window->next_top, top);
@@ -96,12 +101,16 @@ static void read_from(struct window *window, const struct hive_buffer *top, bool
     window->is_due = false;
 }
 
-/* One more key shows whether these are the first ones. */
+/*
+ * Begins a backward walk to find the `count` keys before `end`, but at most a screenful. It asks for one more
+ * key, which shows whether these are the first keys.
+ */
 static void read_before(struct window *window, const struct hive_buffer *end, size_t count)
 {
     walk_backward(&window->walk, &window->prefix, end, MIN(count, window->height) + 1);
 }
 
+/* Begins the walk that a pending jump, move or refresh needs, if there is one. */
 static void begin_walk(struct window *window)
 {
     if (window->jump == WINDOW_TO_LAST)
@@ -155,6 +164,10 @@ void window_take_preview(struct key_entry *row, const struct key_entry *from)
                                                 .size = MIN(from->value.size, WINDOW_PREVIEW_BYTES)});
 }
 
+/*
+ * Compares a new row with the old rows, and marks it as added (+) or changed (*). An unchanged row keeps its
+ * preview and a recent mark.
+ */
 static void compare_row(const struct window *window, struct key_entry *row, int64_t now_ms)
 {
     const struct key_entry *old = key_list_find(&window->rows, &row->key);
@@ -169,7 +182,7 @@ static void compare_row(const struct window *window, struct key_entry *row, int6
     }
 }
 
-/* Inserts the old rows that were deleted a moment ago into the new ones. */
+/* Inserts the old rows whose keys were deleted recently into the new `rows`, marked as deleted. */
 static void keep_deleted(struct window *window, struct key_list *rows, int64_t now_ms)
 {
     for (size_t i = key_list_seek(&window->rows, &window->next_top); i < window->rows.count; i++) {
@@ -187,6 +200,7 @@ static void keep_deleted(struct window *window, struct key_list *rows, int64_t n
     }
 }
 
+/* Replaces the window's rows by the result of the finished forward walk, and restores the selection. */
 static void take_rows(struct window *window, int64_t now_ms)
 {
     struct key_list rows = window->walk.found;
