@@ -1,4 +1,4 @@
-/* The keys are those of a shell. The text is UTF-8, and is never cut within a character. */
+/* The editing keys are those of a shell. The text is UTF-8, and is never cut within a character. */
 #include "terminal/line_editor.h"
 
 #include <assert.h>
@@ -7,6 +7,7 @@
 
 #include "terminal/keyboard.h"
 
+/* Returns true if the byte is a continuation byte of UTF-8. */
 static bool is_inside_character(char byte)
 {
     return ((unsigned char)byte & 0xc0) == 0x80;
@@ -57,6 +58,7 @@ void line_insert(char *text, size_t capacity, size_t behind, const char *more)
     memcpy(text + used - behind, more, bytes);
 }
 
+/* Encodes the code point `rune` as UTF-8, and inserts it at the cursor. */
 static void insert_character(char *text, size_t capacity, size_t behind, unsigned rune)
 {
     char bytes[5] = "";
@@ -82,7 +84,7 @@ enum line_result line_key(char *text, size_t capacity, size_t *behind, int key)
 {
     size_t end = strlen(text), at = end - *behind;
     assert(*behind <= end);
-    size_t from = at, to = at; /* what is erased; the cursor stays there */
+    size_t from = at, to = at; /* the range that is erased; the cursor ends at `from` */
     switch (key) {
     case KEYS_LEFT:
     case KEYS_CONTROL_B:
