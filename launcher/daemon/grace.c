@@ -1,4 +1,7 @@
-/* The supervisors enforce the grace periods. The launcher only tells a waiting drone from a stuck one. */
+/*
+ * The programs' supervisors enforce the grace periods. The launcher only distinguishes a drone that waits for
+ * its programs from one that is stuck.
+ */
 #include "daemon/grace.h"
 
 #include <sys/param.h>
@@ -17,6 +20,7 @@ static void report_programs(const struct node *node, int count)
                          "waits for the grace period of %d program%s", count, count == 1 ? "" : "s");
 }
 
+/* Handles the health of a stopping drone. If the drone still runs programs, its time to stop is extended. */
 static void take_answer(struct hive_http_response *response, void *context)
 {
     struct grace *grace = context;

@@ -1,14 +1,19 @@
-/* In a cluster that keeps its data, programs get their whole grace period. So a drone that was told to stop
- * is not killed for as long as it reports programs. */
+/*
+ * In a cluster that keeps its data, programs get their whole grace period. So the launcher does not kill a
+ * stopping drone for as long as that drone reports running programs.
+ */
 #ifndef DAEMON_GRACE_H
 #define DAEMON_GRACE_H
 
 #include "daemon/nodes.h"
 
-/* Polls the drones that are stopping, and extends their time. Returns when to call again. */
+/*
+ * Polls the drones that are stopping, and postpones the kill of those that still run programs. Returns the
+ * time at which to call this function again.
+ */
 int64_t grace_poll(struct nodes *nodes, int64_t now_ms);
 
-/* Call it when the node's process has ended. */
+/* Stops polling the node, and cancels a pending request. Call this when the node's process has ended. */
 void grace_end(struct node *node);
 
 #endif

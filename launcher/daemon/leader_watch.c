@@ -1,4 +1,6 @@
-/* At rest only the leader is polled. Once it no longer leads, all queens are, until one of them does. */
+/*
+ * Normally, only the leader is polled. Once it no longer leads, all queens are polled until one of them does.
+ */
 #include "daemon/leader_watch.h"
 
 #include <inttypes.h>
@@ -28,6 +30,7 @@ static bool does_leader_run(const struct leader_watch *watch, const struct nodes
     return false;
 }
 
+/* Records the leader that a survey has found, and reports it if the leader or the term is new. */
 static void take_leader(struct leader_watch *watch, const struct nodes *nodes,
                         const struct survey_node *leader)
 {
@@ -42,6 +45,7 @@ static void take_leader(struct leader_watch *watch, const struct nodes *nodes,
         report_event(nodes->report, REPORT_GOOD, name, "is the leader");
 }
 
+/* Requests the health of the leader or, if the leader is unknown, of all running queens. */
 static void begin_survey(struct leader_watch *watch, const struct nodes *nodes, int64_t now_ms)
 {
     watch->asked_ms = now_ms;

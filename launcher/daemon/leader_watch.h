@@ -5,20 +5,23 @@
 #include "client/survey.h"
 #include "daemon/nodes.h"
 
-/* Starts zeroed. */
+/* The state of the watch. It starts zeroed. */
 struct leader_watch {
     struct survey survey;
     /* The leader that was reported last. */
     char leader[HIVE_ADDRESS_BYTES];
     uint64_t term;
-    /* Monotonic: when the last survey began, and since when that queen no longer leads (0: it does). */
+    /*
+     * When the last survey began, and since when that queen no longer leads (0 while it does). Both are
+     * monotonic.
+     */
     int64_t asked_ms, lost_ms;
 };
 
-/* Returns when to call again. */
+/* Polls the queens when that is due, and reports a new leader. Returns the time at which to call again. */
 int64_t leader_watch_turn(struct leader_watch *watch, const struct nodes *nodes, int64_t now_ms);
 
-/* Call before nodes_close. */
+/* Cancels the pending requests and frees what the watch owns. Call this before nodes_close. */
 void leader_watch_finish(struct leader_watch *watch);
 
 #endif

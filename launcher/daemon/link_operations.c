@@ -1,4 +1,4 @@
-/* Faults on links, and slow motion. */
+/* The operations that set and heal faults on links, and the one that sets slow motion. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,13 +9,16 @@
 #include "hive/json.h"
 #include "hive/memory.h"
 
-/* Indexes of the nodes at both ends. */
+/* The indexes of the nodes at the two ends of the links that a request names. */
 struct ends {
     size_t *from, *to;
     size_t from_count, to_count;
 };
 
-/* Finds both ends; one that is empty means all nodes. */
+/*
+ * Finds the nodes at both ends of the requested links. An end that is not given means all nodes. Returns
+ * false if that fails; the request has then been answered, or will be retried.
+ */
 static bool find_ends(struct operation *operation, struct ends *ends)
 {
     const struct control_request *request = operation->request;
@@ -36,7 +39,10 @@ static bool find_ends(struct operation *operation, struct ends *ends)
     return false;
 }
 
-/* Changes one direction of a link. False: there are too many rules. */
+/*
+ * Sets or heals the requested fault on the link from node `from` to node `to`, in that direction only.
+ * Returns false if there is no room for another rule.
+ */
 static bool change_link(struct operation *operation, size_t from, size_t to)
 {
     const struct hive_cluster_file_node *nodes = operation->nodes->cluster_file->nodes;
@@ -49,6 +55,10 @@ static bool change_link(struct operation *operation, size_t from, size_t to)
     return true;
 }
 
+/*
+ * Applies the request to every link between the two ends, and has the new rules sent to the affected nodes.
+ * Returns false if there was no room for all rules.
+ */
 static bool change_links(struct operation *operation, const struct ends *ends)
 {
     bool is_one_way = operation->request->is_one_way, has_room = true;
@@ -62,7 +72,10 @@ static bool change_links(struct operation *operation, const struct ends *ends)
     return has_room;
 }
 
-/* "q1, q2"; nothing stands for all nodes. */
+/*
+ * Writes the names of the nodes with these indexes to `text`, as in "q1, q2". The text is empty if they are
+ * all nodes of the cluster.
+ */
 static void list_names(const struct hive_cluster_file *cluster_file, const size_t *nodes, size_t count,
                        char *text, size_t bytes)
 {
@@ -73,7 +86,10 @@ static void list_names(const struct hive_cluster_file *cluster_file, const size_
                                  cluster_file->nodes[nodes[i]].name);
 }
 
-/* Called before the nodes get the change. */
+/*
+ * Adds an event that describes the change of links to the cluster's events. Call this before the nodes get
+ * the change. If `ends->from` is a single node, that node is overwritten in `ends->to`.
+ */
 static void add_link_event(struct operation *operation, const struct ends *ends)
 {
     static const enum hive_event_kind kinds[] = {
@@ -133,7 +149,7 @@ void advance_slow(struct operation *operation, int64_t now_ms)
     operation->phase = PHASE_WAITING;
 }
 
-/* Names as an array. */
+/* Appends a comma and the member `field`, whose value is the array of `names`, to a JSON object. */
 static void append_names(struct hive_buffer *json, const char *field, char (*names)[HIVE_NAME_BYTES],
                          size_t count)
 {
@@ -143,7 +159,10 @@ static void append_names(struct hive_buffer *json, const char *field, char (*nam
     hive_buffer_append_text(json, "]");
 }
 
-/* All links with faults; the nodes that have changed; and those that are down and get the change later. */
+/*
+ * Answers the request with all links that have faults, the nodes whose rules have changed, and the `pending`
+ * nodes, which are not running and get the change later.
+ */
 static void answer_links(struct operation *operation, char (*pending)[HIVE_NAME_BYTES], size_t pending_count)
 {
     struct nodes *nodes = operation->nodes;

@@ -1,5 +1,7 @@
-/* Add, remove and wipe. Members are added and removed by the queens, not by the launcher: a queen that is
- * removed leaves the cluster first, then its process is ended. */
+/*
+ * The operations that add, remove and wipe nodes. The queens change the membership, not the launcher: a queen
+ * that is removed first leaves the cluster, and then its process is ended.
+ */
 #include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,15 +19,19 @@
 #include "hive/memory.h"
 #include "hosts/hosts.h"
 
-#define FORMED_TIMEOUT_MS 5000 /* for a starting cluster, if the request is to add a queen */
+#define FORMED_TIMEOUT_MS 5000 /* how long adding a queen waits for a new cluster to form */
 #define FORCE_AFTER_MS    3000 /* a forced removal tries the regular way for this time */
 #define ELECTION_MS       3000 /* for all queens to follow a new leader */
 #define TURN_TIMEOUT_MS   7000 /* for other wipes and removals; leaves NODES_GRACE_MS before the deadline */
 #define REMOVE_TIMEOUT_MS 6000 /* more than the queens take to answer without a majority */
-#define DISMISS_MS        2000 /* to tell the queens of a removed drone; enough for an election */
+#define DISMISS_MS        2000 /* for reporting a removed drone to the queens; enough for an election */
 
 /* ---- add ---- */
 
+/*
+ * Takes back a failed addition: deletes the new nodes' directories, releases their ports, and removes the
+ * nodes.
+ */
 static void undo_add(struct operation *operation, struct hive_cluster_file_node *added, size_t count)
 {
     size_t i;
@@ -40,7 +46,10 @@ static void undo_add(struct operation *operation, struct hive_cluster_file_node 
             nodes_remove(operation->nodes, i);
 }
 
-/* Reserves ports, makes directories, and adds the nodes to the cluster file. */
+/*
+ * Adds the requested nodes: reserves their ports, makes their directories, and saves them in the cluster
+ * file. Returns 0, or a negative errno and a message after undoing the addition.
+ */
 static int add_nodes(struct operation *operation, struct hive_error *error)
 {
     struct nodes *nodes = operation->nodes;
@@ -95,21 +104,26 @@ void advance_add(struct operation *operation, int64_t now_ms)
 
 /* ---- remove ---- */
 
-/* Starts again with the status of the queens: there may be another leader. */
+/*
+ * Schedules the operation to start again with a new survey of the queens, since the leader may have changed.
+ */
 static void retry_removal(struct operation *operation, int64_t now_ms)
 {
     operation->phase = PHASE_NEW;
     operation->due_ms = now_ms + RETRY_MS;
 }
 
-/* Removing or wiping the queen keeps the majority, or is forced; else the request is answered or retried. */
+/*
+ * Returns true if the cluster keeps its majority when the queen `name` is removed or wiped, or if the request
+ * is forced. Otherwise, rejects the request or schedules a retry.
+ */
 static bool check_quorum(struct operation *operation, const char *name, int64_t now_ms)
 {
     bool is_removal = operation->request->verb == CONTROL_REMOVE;
     struct quorum quorum = quorum_of(&operation->status, name);
     if (operation->request->is_forced || quorum_survives(&quorum, is_removal))
         return true;
-    /* A queen that runs and does not count may be about to hear from a new leader. */
+    /* A queen that runs but does not count as a voter may be about to hear from a new leader. */
     if (quorum.live_voters < operation->status.count && now_ms < operation->begun_ms + ELECTION_MS) {
         retry_removal(operation, now_ms);
         return false;
@@ -133,6 +147,7 @@ static bool check_quorum(struct operation *operation, const char *name, int64_t 
     return false;
 }
 
+/* Has the process of node `i` stopped, and moves the removal to the phase that waits for that. */
 static void end_process(struct operation *operation, size_t i)
 {
     struct plan *plan = &operation->nodes->items[i]->plan;
@@ -157,7 +172,10 @@ static void take_removal(enum hive_exit exit_status, struct hive_answer *answer,
              is_refused ? answer->problem.detail : error->message);
 }
 
-/* Sends the request to `leader` first, unless that is empty, then to the other queens. */
+/*
+ * Asks the queens to remove `node`: a queen from the members, or a drone from the known drones. The request
+ * goes to `leader` first, unless that is empty, and then to the other queens.
+ */
 static void send_removal(struct operation *operation, const char *leader,
                          const struct hive_cluster_file_node *node, int64_t now_ms)
 {
@@ -186,7 +204,7 @@ static void send_removal(struct operation *operation, const char *leader,
                                    .path = path.data,
                                    .timeout_ms = until_ms > now_ms ? until_ms - now_ms : 1,
                                    .attempt_ms = is_drone ? DISMISS_MS / 4 : REMOVE_TIMEOUT_MS,
-                                   .is_keyed = true}; /* repeated, and an attempt in doubt is reported */
+                                   .is_keyed = true}; /* it is retried, and an unknown outcome is reported */
     hive_call_finish(operation->removal);
     operation->removal = hive_call_start(nodes->client, &target, &call, take_removal, operation);
     operation->removal_state = REMOVAL_PENDING;
@@ -195,7 +213,11 @@ static void send_removal(struct operation *operation, const char *leader,
     hive_target_finish(&target);
 }
 
-/* Names the place, since the launcher forgets a host with its last node. An earlier note is kept. */
+/*
+ * Adds a note to the answer that the removed node's data remains on its host. If the cluster keeps its data,
+ * the note names the directory, since the launcher forgets a host together with its last node. An earlier
+ * note is kept.
+ */
 static void note_remaining_data(struct operation *operation, const struct hive_cluster_file_node *node)
 {
     const struct hive_cluster_file *cluster_file = operation->nodes->cluster_file;
@@ -216,6 +238,9 @@ static void note_remaining_data(struct operation *operation, const struct hive_c
     free(directory);
 }
 
+/*
+ * Completes the removal of node `i` once its process has ended. For a drone, the queens are informed first.
+ */
 static void await_process(struct operation *operation, size_t i, int64_t now_ms)
 {
     const struct plan *plan = &operation->nodes->items[i]->plan;
@@ -223,7 +248,7 @@ static void await_process(struct operation *operation, size_t i, int64_t now_ms)
     if (plan->wanted != RUN_DOWN || plan->is_restart) {
         answer_replaced(operation, operation->names[0]);
     } else if (plan->actual == RUN_DOWN && node->role == HIVE_ROLE_DRONE && !operation->removal) {
-        send_removal(operation, "", node, now_ms); /* one that was killed or cut off has not left by itself */
+        send_removal(operation, "", node, now_ms); /* a killed or cut-off drone has not left by itself */
     } else if (plan->actual == RUN_DOWN) {
         operation->removed_json = hive_cluster_file_node_json(node);
         if (node->host)
@@ -233,6 +258,10 @@ static void await_process(struct operation *operation, size_t i, int64_t now_ms)
     }
 }
 
+/*
+ * Handles the result of a change of members. A removal's result is recorded. After any other change, which
+ * only prepares a removal or a wipe, the operation starts again.
+ */
 static void take_change(void *context, enum hive_exit status, const char *text)
 {
     struct operation *operation = context;
@@ -245,6 +274,10 @@ static void take_change(void *context, enum hive_exit status, const char *text)
     snprintf(operation->removal_failure, sizeof operation->removal_failure, "%s", text);
 }
 
+/*
+ * Asks `leader` to remove node `i`, through the system's `change` function. If the node is the leader itself,
+ * the first attempt transfers the leadership to a follower instead.
+ */
 static void send_change(struct operation *operation, const char *leader, size_t i)
 {
     struct nodes *nodes = operation->nodes;
@@ -272,6 +305,10 @@ static void send_change(struct operation *operation, const char *leader, size_t 
     operation->phase = PHASE_REMOVING;
 }
 
+/*
+ * Asks the leader to remove the queen `i`. Without a leader, retries for a while, and then rejects the
+ * request or, if it is forced, ends the queen's process anyway.
+ */
 static void remove_member(struct operation *operation, size_t i, int64_t now_ms)
 {
     const struct hive_cluster_file_node *node = &operation->nodes->cluster_file->nodes[i];
@@ -299,6 +336,10 @@ static void remove_member(struct operation *operation, size_t i, int64_t now_ms)
     }
 }
 
+/*
+ * Acts on the queens' answer to the removal of node `i`, once it has arrived: ends the node's process,
+ * retries, or reports the failure.
+ */
 static void await_removal(struct operation *operation, size_t i, int64_t now_ms)
 {
     bool is_untold = operation->removal_state == REMOVAL_FAILED &&
@@ -321,7 +362,10 @@ static void await_removal(struct operation *operation, size_t i, int64_t now_ms)
                        operation->removal_failure);
 }
 
-/* The data of services has no other copy. The disk is asked, since the queens may be down. */
+/*
+ * Ends the process of the drone `i` in order to remove it. If the drone holds data of services, which has no
+ * other copy, rejects the request unless it is forced. The disk is checked, since the queens may be down.
+ */
 static void remove_drone(struct operation *operation, size_t i)
 {
     const struct hive_cluster_file_node *node = &operation->nodes->cluster_file->nodes[i];
@@ -412,8 +456,10 @@ void advance_wipe(struct operation *operation, int64_t now_ms)
 
 /* ---- the outcome of add, remove, wipe and undo ---- */
 
-/* True if the node has joined. If not, `waiting` gets the reason. If it never will, the request is
- * answered. */
+/*
+ * Returns true if the node `name` has joined the cluster. Otherwise, appends its name and the reason to
+ * `waiting` or, if it will never join, answers the request with an error.
+ */
 static bool has_joined(struct operation *operation, const char *name, struct hive_buffer *waiting)
 {
     size_t i;
@@ -472,6 +518,7 @@ void answer_member_operation(struct operation *operation, int64_t now_ms)
 
 /* ---- one queen at a time ---- */
 
+/* Returns true if the operation wipes or removes a node that is, or may turn out to be, a queen. */
 static bool may_take_voter(const struct operation *operation)
 {
     const struct control_request *request = operation->request;

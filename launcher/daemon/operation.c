@@ -1,4 +1,4 @@
-/* What all operations need: their answers, and the nodes that they are about. */
+/* What all operations share: sending their answers, and finding the nodes that they apply to. */
 #include "daemon/operation.h"
 
 #include <errno.h>
@@ -15,7 +15,7 @@
 #include "hive/memory.h"
 #include "hive/random.h"
 
-#define LEADER_TIMEOUT_MS 3000 /* for an election, if the request is for the leader */
+#define LEADER_TIMEOUT_MS 3000 /* how long a request that names the leader waits for an election */
 
 /* ---- answers ---- */
 
@@ -48,7 +48,7 @@ void answer_problem(struct operation *operation, unsigned status, const char *ty
 
 void answer_stopping(struct operation *operation)
 {
-    /* 503 means that nothing was changed. */
+    /* The status 503 promises that nothing was changed. */
     if (operation->phase > PHASE_QUERYING || operation->removal || operation->change.done)
         answer_problem(operation, 504, "unknown-outcome",
                        "the cluster is stopping: this was begun, but may not be complete");

@@ -1,5 +1,7 @@
-/* The sender is the member whose process owns the other end of the connection. Unlike a header, that is known
- * for every request, also with TLS. Connections of other processes are closed. */
+/*
+ * The sender of a connection is the member whose process owns its other end. Unlike a header, this identifies
+ * the sender of every request, even with TLS. Connections from other processes are closed.
+ */
 #include "daemon/peer_ports.h"
 
 #include <errno.h>
@@ -21,6 +23,7 @@ static const struct hive_cluster_file_node *member_at(const struct hive_cluster_
     return NULL;
 }
 
+/* Returns the member whose process has opened `connection`, or NULL if it comes from another process. */
 static const struct hive_cluster_file_node *find_sender(const struct hive_cluster_file *file, int connection)
 {
     unsigned long inode = socket_peer_inode(connection);
@@ -79,6 +82,7 @@ static int listen_on(struct peer_ports *ports, const struct ports *reserved, int
     return 0;
 }
 
+/* Writes each member's link rules to CONTROL_LINKS_FILE, from which hivetop reads them. */
 static void publish(const struct nodes *nodes)
 {
     const struct hive_cluster_file *file = nodes->cluster_file;

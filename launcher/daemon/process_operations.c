@@ -1,4 +1,4 @@
-/* Kill, stop, pause, resume and restart. */
+/* The operations that kill, stop, pause, resume and restart nodes. */
 #include "control/targets.h"
 #include "daemon/operation.h"
 #include "hive/memory.h"
@@ -29,7 +29,7 @@ static void change_plan(struct operation *operation, size_t i)
     operation->phase = PHASE_WAITING;
 }
 
-/* Nodes that need no change are left out. */
+/* Applies the request to each of the nodes that it names, and skips those that need no change. */
 static void advance_several(struct operation *operation)
 {
     const struct nodes *nodes = operation->nodes;
@@ -56,7 +56,11 @@ void advance_node(struct operation *operation, int64_t now_ms)
         change_plan(operation, i);
 }
 
-/* A node that was just started can be expected to answer. */
+/*
+ * Returns true if a node that was just started can be expected to answer. In some systems, a new process
+ * stays silent until it reaches a majority, so more than half of the nodes must run and no link may have a
+ * fault.
+ */
 static bool can_answer(const struct nodes *nodes)
 {
     size_t running = 0;
@@ -66,7 +70,10 @@ static bool can_answer(const struct nodes *nodes)
            (running > nodes->cluster_file->node_count / 2 && !nodes->links.count);
 }
 
-/* False: the request has to wait, or its failure was answered. */
+/*
+ * Returns true if node `i` has reached the state that the request wants. Returns false if the request has to
+ * wait, or has just been answered with an error.
+ */
 static bool has_reached_goal(struct operation *operation, size_t i, int64_t now_ms)
 {
     enum control_verb verb = operation->request->verb;

@@ -14,19 +14,20 @@
 #include "hive/json.h"
 #include "hive/memory.h"
 
-#define REQUESTS_MAX 64   /* that wait; more than people and programs ever send at once */
-#define BODY_BYTES   4096 /* two lists of names and a few numbers */
+#define REQUESTS_MAX 64   /* the most requests that may wait; more than clients ever send at once */
+#define BODY_BYTES   4096 /* enough for two lists of names and a few numbers */
 
 struct control {
     struct hive_server *server;
     /* An eventfd whose count is > 0 while `first` is set. */
     int event;
-    pthread_mutex_t lock; /* for the rest */
+    pthread_mutex_t lock; /* protects the members below */
     struct control_call *first, **last;
     size_t waiting;
     bool is_closed;
 };
 
+/* Returns the verb whose route matches the request's method and path, or CONTROL_VERBS if none does. */
 static enum control_verb verb_of(const struct hive_request *http)
 {
     const char *method = hive_request_method(http), *path = hive_request_path(http);
@@ -65,6 +66,10 @@ static int check_change(const struct link_change *change, struct hive_error *err
     return 0;
 }
 
+/*
+ * Returns the process that the request's header names as its sender, or a zeroed one if there is no such
+ * header.
+ */
 static struct hive_process read_sender(struct hive_request *http)
 {
     struct hive_process sender = {0};
@@ -98,6 +103,9 @@ static int parse(const struct hive_request *http, struct control_request *reques
     return result;
 }
 
+/*
+ * Answers the call with 503, because the cluster has ended (`is_closed`) or the queue is full, and frees it.
+ */
 static void refuse(struct control_call *call, bool is_closed)
 {
     hive_request_set_header(call->http, "Retry-After", "1");

@@ -1,4 +1,7 @@
-/* A start that somebody waits for must end: with a ready cluster, or with the reason why there is none. */
+/*
+ * If a user waits for the start, the wait must end: with a ready cluster, or with the reason why there is
+ * none.
+ */
 #include "daemon/startup.h"
 
 #include <errno.h>
@@ -6,15 +9,17 @@
 #include "client/backup_folder.h"
 #include "hive/buffer.h"
 
-#define SLOW_START_MS      10000 /* a start that takes longer is reported as slow */
-#define USELESS_MS         3000 /* a detached start fails if a node gives only useless answers for this time */
-#define SILENT_MS          60000  /* or none, although it has no data to read */
-#define LOADING_MS         600000 /* or none, if it has, or is on another host */
-#define NO_LEADER_MS       30000  /* after this and NO_LEADER_TIMEOUTS, a detached start fails */
-#define NO_LEADER_TIMEOUTS 10     /* election timeouts */
+#define SLOW_START_MS      10000  /* a start that takes longer is reported as slow */
+#define USELESS_MS         3000   /* a detached start fails if a node gives unusable answers this long */
+#define SILENT_MS          60000  /* or if a node that has no data to load gives no answer for this long */
+#define LOADING_MS         600000 /* replaces SILENT_MS for a node that has data or is on another host */
+#define NO_LEADER_MS       30000  /* without a leader, a detached start fails after this time ... */
+#define NO_LEADER_TIMEOUTS 10     /* ... plus this many election timeouts */
 
-/* For how long no node has come closer to being ready. 0 while one does not answer yet: it may have a long
- * log to read. */
+/*
+ * Returns the time since any node last came closer to being ready. Returns 0 while a node does not answer
+ * yet, since that node may have a long log to read.
+ */
 static int64_t stalled_ms(const struct nodes *nodes, int64_t now_ms)
 {
     int64_t least_ms = INT64_MAX;
@@ -35,6 +40,7 @@ static bool has_ready_queen(const struct nodes *nodes)
     return false;
 }
 
+/* Reports each node that answers but is not ready, with the reason if it is known. */
 static void report_reasons(const struct nodes *nodes)
 {
     for (size_t i = 0; i < nodes->cluster_file->node_count; i++)
@@ -44,9 +50,12 @@ static void report_reasons(const struct nodes *nodes)
                          *nodes->items[i]->reason ? ": " : "", nodes->items[i]->reason);
 }
 
-/* Why the cluster will never be ready, or NULL. The caller of a detached cluster waits for it, so more than
- * half of the queens must live, and all of a new cluster. On other hosts, a new cluster needs all nodes: if
- * one host cannot be reached, the user should know at once. */
+/*
+ * Returns the reason why the cluster will never be ready, or NULL if it still may be. A restore needs all
+ * queens. The caller of a detached start waits for the cluster, so more than half of the queens must be
+ * alive, and all queens of a new cluster. A new cluster also needs all of its nodes on other hosts: if one
+ * host cannot be reached, the user should know at once.
+ */
 static const char *find_hopeless(const struct startup *startup)
 {
     const struct hive_cluster_file *file = startup->nodes->cluster_file;
@@ -66,7 +75,10 @@ static const char *find_hopeless(const struct startup *startup)
                : NULL;
 }
 
-/* -EIO and a message if the program of a node runs, but does not answer as hive does. */
+/*
+ * Returns -EIO and a message if a node's process runs, but has given no usable answer for too long. Returns 0
+ * otherwise.
+ */
 static int check_answers(const struct startup *startup, int64_t now_ms, struct hive_error *error)
 {
     const struct nodes *nodes = startup->nodes;
@@ -102,6 +114,10 @@ static void report_restored(struct nodes *nodes)
     free(command);
 }
 
+/*
+ * Marks the cluster as ready and reports that, also to a waiting parent process. Starts slow motion if
+ * requested.
+ */
 static void report_ready(struct startup *startup, int64_t took_ms)
 {
     struct nodes *nodes = startup->nodes;
