@@ -15,12 +15,15 @@
 #define FILE_NAME  "options"
 #define FILE_BYTES ((size_t)16 * 1024 * 1024)
 
-/* The numbers of nodes, their ports and their hosts are in the cluster file. */
+/*
+ * The options that are kept. The numbers of nodes, their ports and their hosts are in the cluster file
+ * instead.
+ */
 static const struct kept {
     const char *name;
-    /* The value is KEY=VALUE, and replaces only the one with the same key. */
+    /* True if the value is KEY=VALUE, and replaces only the kept value with the same key. */
     bool has_key;
-    /* The next start may be in another directory. */
+    /* True if the value is a path. It is kept as an absolute one, since the next start may be elsewhere. */
     bool is_path;
 } kept_options[] = {
     {.name = "election-timeout"},
@@ -42,7 +45,10 @@ static const struct kept {
     {0},
 };
 
-/* By "NAME", "--NAME" or "--NAME=VALUE"; or NULL. */
+/*
+ * Returns the kept option that `word` names, as "NAME", "--NAME" or "--NAME=VALUE". Returns NULL if there is
+ * none.
+ */
 static const struct kept *find_kept(const char *word)
 {
     const char *name = word + strspn(word, "-");
@@ -55,6 +61,7 @@ static const struct kept *find_kept(const char *word)
 
 /* ---- writing ---- */
 
+/* Adds the word --NAME=VALUE to `words`. A relative path in the value is made absolute. */
 static void add_text(struct words *words, const struct kept *kept, const char *value)
 {
     const char *equals = kept->has_key ? strchr(value, '=') : NULL, *rest = equals ? equals + 1 : value;
@@ -64,7 +71,10 @@ static void add_text(struct words *words, const struct kept *kept, const char *v
     free(here);
 }
 
-/* Adds nothing if the option was not given. */
+/*
+ * Adds the words for `option`, whose value is at `field`, to `words`. Adds nothing if the option was not
+ * given, or is not one that is kept.
+ */
 static void add_option(struct words *words, const struct hive_option *option, const void *field)
 {
     const struct kept *kept = find_kept(option->name);
@@ -101,6 +111,7 @@ static void add_option(struct words *words, const struct hive_option *option, co
     }
 }
 
+/* Returns the options in `start` that are to be kept, as words. The caller frees them. */
 static struct words words_of(const struct start *start)
 {
     struct words words = {0};
@@ -149,7 +160,7 @@ static int check_forgotten(const struct start *start, struct hive_error *error)
     return result;
 }
 
-/* NULL stands for "all". */
+/* Returns true if --forget names the option `kept`. If `kept` is NULL, returns true for '--forget all'. */
 static bool is_forgotten(const struct start *start, const struct kept *kept)
 {
     for (size_t i = 0; i < start->forgotten.count; i++)
@@ -158,13 +169,17 @@ static bool is_forgotten(const struct start *start, const struct kept *kept)
     return false;
 }
 
-/* The KEY of --NAME=KEY=VALUE; the caller owns it. */
+/* Returns the KEY of a word --NAME=KEY=VALUE. The caller frees it. */
 static char *key_of(const char *word)
 {
     const char *equals = strchr(word, '='), *key = equals ? equals + 1 : "";
     return hive_memdup(key, strcspn(key, "="));
 }
 
+/*
+ * Returns true if the stored option `word` applies to this start: it is neither forgotten, nor replaced on
+ * the command line, nor made obsolete by a removed node or by --slow.
+ */
 static bool still_applies(const char *word, const struct kept *kept, const struct start *start,
                           const struct hive_cluster_file *cluster_file)
 {
@@ -189,6 +204,7 @@ static bool still_applies(const char *word, const struct kept *kept, const struc
     return applies;
 }
 
+/* Parses the stored command line `line`, and sets the options in `start` that still apply. */
 static int apply(const char *line, struct start *start, const struct hive_cluster_file *cluster_file,
                  struct hive_error *error)
 {

@@ -13,11 +13,11 @@
 #define NOT_GIVEN (-1)
 
 struct start {
-    /* NOT_GIVEN: the default, or what the cluster has. */
+    /* The numbers of nodes. NOT_GIVEN means the default, or the numbers that the cluster already has. */
     int64_t queens, drones;
     const char *name;
     bool has_top, is_detached, has_tmux;
-    /* 0: not given. */
+    /* The first ports of the queens and the drones, or 0 if they were not given. */
     int64_t queen_port, drone_port;
     struct hive_range_ms election_timeout;
     int64_t heartbeat_ms;
@@ -31,26 +31,31 @@ struct start {
     struct hive_strings forgotten;
     const char *backup, *application;
 
-    /* If set, the cluster starts quietly in the background, and ends with this process at the latest. Once it
- * is ready, this is called with its name, and returns the exit status. */
+    /*
+     * If this is set, the cluster starts quietly in the background, and ends with this process at the latest.
+     * Once the cluster is ready, this function is called with its name, and returns the exit status.
+     */
     int (*use)(const struct start *start, const char *cluster);
 
     /* The words of the command line that are options. */
     char **argv;
     int argc;
 
-    /* Set by start_prepare. */
+    /* start_prepare sets the remaining members. */
     const struct hive_system *sys;
     struct words kept; /* the command line of the kept options, into which the members above can point */
     struct node_command_options node;
 };
 
-/* Before the command line is parsed. */
+/* The value of a struct start before the command line is parsed. */
 #define START_DEFAULTS ((struct start){.queens = NOT_GIVEN, .drones = NOT_GIVEN, .log_level = NOT_GIVEN})
 
 extern const struct hive_option start_options[];
 
-/* Adds the kept options, checks all, and fills those for the nodes. 0, or a negative errno and a message. */
+/*
+ * Completes the parsed options: adds those that the cluster has kept, chooses the system, checks that the
+ * options fit together, and fills `start->node`. Returns 0, or a negative errno and a message.
+ */
 int start_prepare(struct start *start, struct hive_error *error);
 void start_finish(struct start *start);
 

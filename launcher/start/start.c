@@ -46,6 +46,10 @@ static void print_cluster(const struct cluster *cluster, bool is_insecure, FILE 
     fflush(out);
 }
 
+/*
+ * Prints the options that a named cluster keeps or, for a cluster without a name, that its data will be
+ * deleted.
+ */
 static void print_options(const struct start *start, FILE *out)
 {
     struct hive_buffer line = {0}, text = {0};
@@ -61,7 +65,10 @@ static void print_options(const struct start *start, FILE *out)
     hive_buffer_finish(&text);
 }
 
-/* Only options with which the cluster works are kept. */
+/*
+ * Saves the options of a cluster that keeps its data. This is called once the cluster is ready, so only
+ * options that work are kept.
+ */
 static void keep_options(const struct event_loop_config *config)
 {
     struct hive_error error;
@@ -76,6 +83,10 @@ static int fail(const struct hive_error *error)
     return HIVE_EXIT_FAILED;
 }
 
+/*
+ * Lengthens the default election timeout and heartbeat if the cluster has many queens, and reports the new
+ * values.
+ */
 static void allow_time(const struct hive_cluster_file *cluster_file, struct node_command_options *command,
                        struct report *report)
 {
@@ -87,7 +98,10 @@ static void allow_time(const struct hive_cluster_file *cluster_file, struct node
                      (long long)command->heartbeat_ms);
 }
 
-/* Runs the cluster until it ends. `detach` is set in the background; or NULL. */
+/*
+ * Opens the cluster, runs it in this process until it ends, and returns the exit status. `detach` is NULL
+ * unless this process is in the background.
+ */
 static int run_cluster(const struct start *start, const struct host_list *hosts,
                        struct node_command_options *command, const char *own_name, struct detach *detach)
 {
@@ -111,7 +125,7 @@ static int run_cluster(const struct start *start, const struct host_list *hosts,
     report_open(&report, start->has_top && !isatty(STDOUT_FILENO) ? stderr : stdout);
     int64_t started_ms = hive_clock_monotonic_ms();
     hive_process_raise_descriptor_limit(); /* a port and a connection for each node */
-    signal(SIGPIPE, SIG_IGN);              /* it would leave the directory behind */
+    signal(SIGPIPE, SIG_IGN);              /* the signal would leave the directory behind */
     int opened = cluster_open(&cluster, &options, &report, &error);
     if (opened)
         return hive_options_fail(opened == -EALREADY ? HIVE_EXIT_CONFLICT : HIVE_EXIT_FAILED, &error);
@@ -155,6 +169,7 @@ static int run_cluster(const struct start *start, const struct host_list *hosts,
     return status;
 }
 
+/* Follows the background cluster `name` from this terminal, and returns the exit status. */
 static int follow_cluster(const char *name)
 {
     struct hive_cluster_file cluster_file;
@@ -166,7 +181,10 @@ static int follow_cluster(const char *name)
     return status;
 }
 
-/* Runs the client beside the launcher, whichever version the nodes have. It prints its own errors. */
+/*
+ * Runs 'hive apply' with `options` on the file of --apply, and returns its exit status. The program is the
+ * one next to the launcher, whichever version the nodes run. It prints its own errors.
+ */
 static int run_apply(const struct start *start, const char *const *options)
 {
     struct words words = {0};
@@ -185,21 +203,27 @@ static int run_apply(const struct start *start, const char *const *options)
     return WIFEXITED(status) ? WEXITSTATUS(status) : HIVE_EXIT_FAILED;
 }
 
-/* Checks the file before there is a cluster. */
+/* Checks the file of --apply before the cluster is started, and returns an exit status. */
 static int application_check(const struct start *start)
 {
     return run_apply(start, (const char *[]){"--check", NULL});
 }
 
-/* Waits until the application is ready, unless a dashboard will show its start. */
+/*
+ * Applies the file of --apply to `cluster`, and returns an exit status. Waits until the application is ready,
+ * unless a dashboard will show its start.
+ */
 static int application_start(const struct start *start, const char *cluster)
 {
     bool has_view = start->has_top || start->has_tmux;
     return run_apply(start, (const char *[]){"--cluster", cluster, has_view ? NULL : "--wait", NULL});
 }
 
-/* Runs the cluster in the background, and returns when it is ready, or when its hivetop or tmux session was
- * closed. */
+/*
+ * Runs the cluster in a background process, and returns an exit status in both processes. The foreground
+ * process returns when the cluster is ready, or when what the options run on it has ended, such as hivetop or
+ * tmux.
+ */
 static int run_detached(const struct start *start, const struct host_list *hosts,
                         struct node_command_options *command, const char *own_name)
 {
@@ -232,7 +256,10 @@ static int run_detached(const struct start *start, const struct host_list *hosts
     return status;
 }
 
-/* The first queen checks the content. */
+/*
+ * Finds the snapshot file of `backup`, and checks that it can be read and has a trusted owner. The first
+ * queen checks its content. The caller frees `*snapshot`. Returns 0, or a negative errno and a message.
+ */
 static int check_backup(const char *backup, char **snapshot, struct hive_error *error)
 {
     struct stat status;

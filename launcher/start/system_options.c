@@ -1,4 +1,4 @@
-/* A system may have an option of its own name, whose value is the program to run. */
+/* Chooses the system from the options and the named cluster, and finds its program. */
 #include "start/system_options.h"
 
 #include <errno.h>
@@ -13,6 +13,7 @@
 #include "replicas/lab.h"
 #include "replicas/protocol.h"
 
+/* Returns the option that has the system's name, such as --etcd, or NULL. Its value is the program to run. */
 static const struct hive_option *program_option(const struct hive_system *sys)
 {
     for (const struct hive_option *option = start_options; option->name; option++)
@@ -27,6 +28,10 @@ static const char *given_program(const struct start *start, const struct hive_sy
     return option ? *(const char *const *)((const char *)start + option->offset) : NULL;
 }
 
+/*
+ * Sets `start->sys` from --system or from a system's own option, or to NULL if neither is given. Returns 0,
+ * or -EINVAL and a message.
+ */
 static int choose_by_options(struct start *start, struct hive_error *error)
 {
     struct hive_buffer names = {0};
@@ -49,6 +54,10 @@ static int choose_by_options(struct start *start, struct hive_error *error)
     return result;
 }
 
+/*
+ * Sets `start->sys` to the system of the named cluster, if that exists. Returns -EINVAL and a message if the
+ * options have chosen another system.
+ */
 static int choose_by_cluster(struct start *start, struct hive_error *error)
 {
     struct hive_cluster_file file;
@@ -63,6 +72,10 @@ static int choose_by_cluster(struct start *start, struct hive_error *error)
     return 0;
 }
 
+/*
+ * Returns -EINVAL and a message if a given option needs a feature that the chosen system lacks, and otherwise
+ * 0.
+ */
 static int check_features(const struct start *start, struct hive_error *error)
 {
     const struct {
@@ -112,7 +125,7 @@ int system_options_choose(struct start *start, struct hive_error *error)
     return check_features(start, error);
 }
 
-/* The caller owns the path; NULL: it is not on $PATH. */
+/* Returns the path of the program `name` on $PATH, or NULL if it is not there. The caller frees the path. */
 static char *search(const char *name)
 {
     for (const char *at = getenv("PATH"); at && *at; at += strspn(at, ":")) {

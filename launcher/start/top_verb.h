@@ -1,4 +1,4 @@
-/* `launcher top`: hivetop on the running cluster, or on a new one. */
+/* `launcher top` opens hivetop on the running cluster, or on a new one. */
 #ifndef START_TOP_VERB_H
 #define START_TOP_VERB_H
 
