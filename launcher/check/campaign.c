@@ -1,5 +1,6 @@
-/* Voters must not start elections of their own while the candidate's timer runs, or their votes are gone. So
- * they keep their leader until the request arrives, or else are paused. With pre-votes, neither is needed. */
+/* Voters must not start elections of their own while the candidate's timer runs, because they would vote for
+ * themselves. So they keep their leader until the candidate's request arrives, or else they are paused. If
+ * the program uses pre-votes, neither is needed. */
 #include "check/campaign.h"
 
 #include <assert.h>
@@ -7,7 +8,7 @@
 #include "check/clients.h"
 
 #define ROUNDS 4
-#define PHASES 2 /* of an election: pre-votes and votes */
+#define PHASES 2 /* the phases of an election: pre-votes and votes */
 
 bool campaign_await_replies(struct trial *trial, unsigned senders, int to, int64_t ms)
 {
@@ -22,7 +23,7 @@ void campaign_introduce(struct trial *trial, int replica, unsigned voters)
     trial_star(trial, ONLY(replica), voters);
     traffic_mark(trial);
     campaign_await_replies(trial, voters, replica, trial_timer_ms(trial));
-    if (!trial->traffic.has_names) /* its last heartbeat would pass for a request for votes */
+    if (!trial->traffic.has_names) /* the last heartbeat would be taken for a vote request */
         trial_wait(trial, trial_patience_ms(SETTLE_MS / 4));
 }
 
@@ -41,7 +42,8 @@ bool campaign_keep_requests(struct trial *trial, unsigned candidates, unsigned v
     return trial_expect(trial, has_all, "a follower without a leader requested no votes");
 }
 
-/* A voter that is resumed may time out before it reads the request, so later rounds skip a term. */
+/* Cuts off the candidate, waits for its vote request, and keeps that request. Returns false if none comes. A
+ * paused voter may time out when it is resumed, before it reads the request, so later rounds skip a term. */
 static bool await_request(struct trial *trial, const struct campaign *campaign, int round)
 {
     unsigned candidate = ONLY(campaign->candidate), leader = ONLY(trial->leader) & trial->alive & ~candidate;
@@ -59,7 +61,8 @@ static bool await_request(struct trial *trial, const struct campaign *campaign, 
     return clients_await_broadcast(trial, candidate, CAPTURE_ELECTION);
 }
 
-/* Delivers the kept request. True if all voters have run since. */
+/* Delivers the candidate's kept vote request to the voters, and resumes them. Returns true if each voter has
+ * sent the candidate a message since. */
 static bool ask_voters(struct trial *trial, const struct campaign *campaign)
 {
     traffic_mark(trial);
@@ -73,8 +76,9 @@ static unsigned receivers_of(const struct trial *trial, uint64_t put, int sender
     return trial->requests[put].trace.sent[sender];
 }
 
-/* Some leaders send entries only to followers that reply. A follower could forward the put to the witness,
- * too, but would not go on broadcasting, and the witness would send the put on. */
+/* Connects the candidate to the witness for a moment, and returns true if the candidate replicates `put`
+ * there like a leader. Some leaders send entries only to followers that reply. A follower could forward the
+ * put to the witness, too, but it would not go on broadcasting, and the witness would send the put on. */
 static bool replicates_to_witness(struct trial *trial, const struct campaign *campaign, uint64_t put)
 {
     int candidate = campaign->candidate;
@@ -92,14 +96,16 @@ static bool replicates_to_witness(struct trial *trial, const struct campaign *ca
     return is_sent && sender->broadcasts > broadcasts && !receivers_of(trial, put, FIRST_OF(witness));
 }
 
-/* Without names, only a put shows whether the candidate's next broadcast is that of a leader. */
+/* Returns true if the candidate, which is cut off, acts as a leader. `appends` is its count of appends before
+ * the election. If appends are not recognized by name, a put is sent to see whether the candidate replicates
+ * it. */
 static bool leads_in_silence(struct trial *trial, const struct campaign *campaign, int64_t appends)
 {
     int candidate = campaign->candidate;
     const struct sender *sender = &trial->traffic.senders[candidate];
     if (trial->traffic.has_names)
         return sender->appends > appends;
-    int64_t next = sender->broadcasts + 1; /* which may leave before the put arrives */
+    int64_t next = sender->broadcasts + 1; /* this broadcast may leave before the put arrives */
     uint64_t put = clients_send(trial, PUT, 2, candidate, 0);
     TRIAL_AWAIT(trial,
                 trial->requests[put].has_reply || COUNT_OF(receivers_of(trial, put, candidate)) > 1 ||
@@ -111,6 +117,8 @@ static bool leads_in_silence(struct trial *trial, const struct campaign *campaig
     return COUNT_OF(receivers_of(trial, put, candidate)) > 1;
 }
 
+/* Runs a round for GOAL_SILENCE: delivers only the candidate's vote requests and the replies to them. Returns
+ * true if the candidate leads afterwards. */
 static bool win_in_silence(struct trial *trial, const struct campaign *campaign)
 {
     unsigned candidate = ONLY(campaign->candidate);
@@ -134,6 +142,8 @@ static bool win_in_silence(struct trial *trial, const struct campaign *campaign)
     return has_won;
 }
 
+/* Returns true if the candidate has sent the campaign's put to all voters. If the messages show no values,
+ * enough appends beyond the earlier count `appends` are taken as evidence. */
 static bool has_spread(const struct trial *trial, const struct campaign *campaign, int64_t appends)
 {
     enum { REPAIR_APPENDS = 5 * (REPLICAS - 1) };
@@ -142,6 +152,8 @@ static bool has_spread(const struct trial *trial, const struct campaign *campaig
     return trial->traffic.senders[campaign->candidate].appends >= appends + REPAIR_APPENDS;
 }
 
+/* Runs a round for GOAL_SPREAD: asks the voters, and cuts the link to each voter once it has carried the
+ * campaign's put. Returns true if the put has reached them all. */
 static bool win_and_spread(struct trial *trial, const struct campaign *campaign)
 {
     int64_t appends = trial->traffic.senders[campaign->candidate].appends;
@@ -152,7 +164,8 @@ static bool win_and_spread(struct trial *trial, const struct campaign *campaign)
     return has_spread(trial, campaign, appends);
 }
 
-/* A candidate that sends appends has won, and gets the time to repair the logs of the voters. */
+/* Returns true if the candidate acknowledges a put within `ms`. A candidate that has sent appends beyond the
+ * earlier count `appends` has won, so it gets more time to repair the logs of the voters. */
 static bool commits(struct trial *trial, const struct campaign *campaign, int64_t appends, int64_t ms)
 {
     const struct sender *sender = &trial->traffic.senders[campaign->candidate];
@@ -166,7 +179,8 @@ static bool commits(struct trial *trial, const struct campaign *campaign, int64_
            clients_try(trial, PUT, 0, candidate, trial_patience_ms(CHANCE_MS + trial->election_ms));
 }
 
-/* No voter had reached the term of the request, or has voted for itself in it. */
+/* Returns true if the voters were free to vote for the candidate: no voter had reached the term of the
+ * request, and none has voted for itself in that term. */
 static bool were_free(const struct trial *trial, const struct campaign *campaign)
 {
     for (unsigned rest = campaign->voters; rest; rest &= rest - 1)
@@ -177,6 +191,8 @@ static bool were_free(const struct trial *trial, const struct campaign *campaign
 
 enum round_result { ROUND_WON, ROUND_REFUSED, ROUND_UNCLEAR };
 
+/* Delivers the candidate's kept vote request to the voters, and returns whether the candidate has reached the
+ * campaign's goal, was refused, or neither was seen. */
 static enum round_result run_round(struct trial *trial, struct campaign *campaign, int round)
 {
     int candidate = campaign->candidate;

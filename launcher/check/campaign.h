@@ -1,44 +1,51 @@
-/* Chooses who may win an election. The voters are connected to the candidate alone, so no other replica can
- * get a majority. Like all faults, this is something that a network or a slow machine can do. */
+/* A campaign is an election in which the scenario chooses who may win. The voters are connected to the
+ * candidate alone, so no other replica can get a majority. Like all faults, this is something that a network
+ * or a slow machine can do. The overview of the check is in check.c. */
 #ifndef CHECK_CAMPAIGN_H
 #define CHECK_CAMPAIGN_H
 
 #include "check/trial.h"
 
 enum campaign_goal {
-    GOAL_COMMIT,  /* it commits a put */
-    GOAL_SILENCE, /* it leads, and is cut off before any of its appends reaches a voter */
-    GOAL_SPREAD,  /* it brings `put`, which is in its log, to the voters, and nothing after that */
+    GOAL_COMMIT,  /* the candidate commits a put */
+    GOAL_SILENCE, /* the candidate leads, and is cut off before any of its appends reaches a voter */
+    GOAL_SPREAD,  /* the candidate sends `put`, which is in its log, to the voters, and nothing after that */
 };
 
 struct campaign {
     int candidate;
-    /* Those that are dead start once the request is there. */
+    /* The set of voters. A voter that is down is started once the candidate has sent its vote request. */
     unsigned voters;
     enum campaign_goal goal;
     uint64_t put;
     /* For GOAL_SILENCE: a set of one replica that may get the appends, as evidence of the election. */
     unsigned witness;
-    /* Correct voters may refuse, so it is enough that they were free to vote. */
+    /* Correct voters may refuse the candidate, so it is enough that they were free to vote for it. */
     bool may_lose;
-    /* Only its next term counts. The caller judges whether that has tested anything. */
+    /* The candidate gets only one round. The caller judges whether that round has tested anything. */
     bool is_single;
-    /* The result: the term of its last request, and the highest one of a voter before that; 0: unknown. */
+    /* Results: the term of the candidate's last vote request, and the highest term of a voter before that
+     * request. A term is 0 if it is unknown. */
     uint64_t term, voter_term;
-    /* Another election had begun when the voters answered, so their votes show nothing. */
+    /* Result: another election had begun when the voters answered, so their votes show nothing. */
     bool was_overtaken;
 };
 
-/* True if the candidate has won. If neither that nor a refusal was seen, the situation has not arisen. */
+/* Lets the campaign's candidate ask its voters for votes, in up to a few rounds, and returns true if the
+ * candidate has won. If it neither wins nor is refused as `may_lose` allows, the scenario counts as not
+ * tested. With `is_single`, the caller judges a lost round. */
 bool campaign_run(struct trial *trial, struct campaign *campaign);
 
-/* Lets a replica that was cut off see the term of the voters, so that it steps down and keeps its log. */
+/* Connects a replica that was cut off to the voters, and waits for their messages. The replica then sees
+ * their term, so it steps down, but keeps its log. All other links are cut. */
 void campaign_introduce(struct trial *trial, int replica, unsigned voters);
 
-/* Cuts off each of the followers, and keeps its next request for real votes. False if one has sent none. */
+/* Cuts off each of the one or two `candidates`, and keeps its next vote request for later delivery. Pre-votes
+ * are exchanged with `voters` first. Returns false if a candidate has sent no request. */
 bool campaign_keep_requests(struct trial *trial, unsigned candidates, unsigned voters);
 
-/* Waits until each of `senders` has sent something to `to` since traffic_mark. False if one has not. */
+/* Waits up to `ms` until each of `senders` has sent a message to `to` since traffic_mark. Returns false if
+ * one of them has not. */
 bool campaign_await_replies(struct trial *trial, unsigned senders, int to, int64_t ms);
 
 #endif

@@ -1,4 +1,28 @@
-/* The command line of `launcher check`, and its output. */
+/* `launcher check` finds bugs in a user's implementation of Raft, without knowing its messages or timeouts
+ * (see docs/your-raft.md). It runs five replicas of the program, relays their messages (replicas/network.c),
+ * injects faults, and acts as their clients. This file has the command line, and prints the results.
+ *
+ * The parts, from the outside in:
+ *   - A scenario (scenarios.c) provokes one situation in which a typical bug shows. Its script
+ *     (scripts.h) is built from moves (moves.h) and steered elections (campaign.h).
+ *   - A run (run.h) is a scenario with one seed. runs.c schedules the runs side by side.
+ *   - A trial (trial.h) is one attempt of a run, with new replicas. Its clients (clients.h) record a
+ *     history of operations, and traffic.h observes and copies the messages between the replicas.
+ *   - A verdict (verdict.h) judges a trial, and report.h prints the verdicts.
+ *
+ * Two things must stay true. First, a program fails only for what was observed: its replies, its end, a stall
+ * of a connected majority, or a breach of the lab's contract. Guesses about its messages only steer and
+ * explain. Second, a scenario passes only with evidence that its situation arose (trial_expect). Otherwise,
+ * it is "not tested".
+ *
+ * Other words in this folder:
+ *   - The lab is the Go lab of MIT's 6.5840, which runs with an adapter (replicas/lab.h). Its contract
+ *     (contract.h) is what the lab requires of its interface.
+ *   - A slip (slips.h) is a mistake in the use of the protocol, and not in Raft.
+ *   - A side is a set of replicas that are connected to each other. Sets of replicas are bit masks.
+ *   - An append is an AppendEntries request, with or without entries.
+ *   - To capture a message is to copy it as it is sent. To keep it is to store that copy for late
+ *     delivery. */
 #include "check/check.h"
 
 #include <errno.h>
@@ -23,9 +47,9 @@
 #include "run/artifacts.h"
 
 #define TIMEOUT_DEFAULT_MS 20000
-#define ATTEMPTS           3 /* of a scenario whose situation does not arise */
+#define ATTEMPTS           3 /* trials of a scenario whose situation does not arise */
 #define STRICT_ATTEMPTS    6
-#define JOBS_MAX           24 /* within 1,024 open files */
+#define JOBS_MAX           24 /* so many scenarios stay within 1,024 open files */
 #define REPEAT_MAX         1000
 #define PROGRESS_COLUMNS   79
 
@@ -38,7 +62,7 @@ struct check {
     bool is_json, has_no_snapshots;
 
     struct hive_buffer command;
-    /* Has a directory for each scenario that runs or has failed. */
+    /* The directory of the check. It has a subdirectory for each scenario that runs or has failed. */
     char *directory;
     struct check_report report;
     char progress[PROGRESS_COLUMNS + 1];
@@ -77,7 +101,7 @@ const struct hive_option check_options[] = {
     {0},
 };
 
-/* Not 0: the trials end. If it is positive, it is a signal. */
+/* All trials end once this is not 0. A positive value is the number of the signal that ended the check. */
 static atomic_int stop;
 
 static void on_interrupt(int number)
@@ -94,6 +118,7 @@ static void show_progress(void *context, const char *text)
     fprintf(stderr, "%-*s\r", PROGRESS_COLUMNS, check->progress);
 }
 
+/* Writes `text` to `out`, and frees it. Stops the check if the reader has closed the pipe. */
 static void print(FILE *out, struct hive_buffer *text)
 {
     if ((fputs(text->data, out) < 0 || fflush(out)) && errno == EPIPE)
@@ -112,8 +137,8 @@ static void show_verdict(void *context, const struct verdict *verdict)
     print(check->is_json ? stderr : stdout, &line);
 }
 
-/* Returns a text that names the option without which the scenario cannot run, or NULL. A lab needs none,
- * since it shows in each scenario whether it saves anything. */
+/* Returns a text that names the option without which the scenario cannot run, or NULL if none is missing. A
+ * lab does not need --keeps-state, since it shows in each scenario whether it saves anything. */
 static const char *missing_option(const struct check *check, const struct scenario *scenario)
 {
     if (scenario->needs_state && !check->settings.keeps_state && !check->settings.is_lab)
@@ -129,6 +154,8 @@ static bool is_chosen(const struct check *check, const struct scenario *scenario
     return !check->only.count;
 }
 
+/* Checks a name that was given with --only. Returns 0, or -EINVAL and a message if there is no such scenario,
+ * or if the scenario needs an option that was not given. */
 static int check_name(const struct check *check, const char *name, struct hive_error *error)
 {
     struct hive_buffer names = {0};
@@ -145,6 +172,7 @@ static int check_name(const struct check *check, const char *name, struct hive_e
     return result;
 }
 
+/* Returns the command line that repeats `run` alone. The caller frees it. */
 static char *repeat_command(const struct check *check, const struct run *run)
 {
     struct hive_buffer line = {0};
@@ -164,6 +192,7 @@ static char *repeat_command(const struct check *check, const struct run *run)
     return hive_buffer_take(&line);
 }
 
+/* Initializes `run` for one repetition of the scenario. A scenario that does not apply is skipped at once. */
 static void plan_run(const struct check *check, const struct scenario *scenario, int64_t repetition,
                      struct run *run)
 {
@@ -211,7 +240,8 @@ static int run_scenarios(struct check *check, struct hive_error *error)
     return result;
 }
 
-/* The lab is built once, so that all scenarios run the same program. */
+/* Builds the lab, runs the scenarios with it, and removes the build. The lab is built only once, so that all
+ * scenarios run the same program. Returns 0, or a negative errno and a message. */
 static int run_lab(struct check *check, struct hive_error *error)
 {
     struct hive_buffer line = {0};
@@ -243,6 +273,7 @@ static int write_junit(const struct check *check, struct hive_error *error)
     return result;
 }
 
+/* Runs the prepared check, prints its report, and returns the exit status. */
 static int run(struct check *check)
 {
     struct hive_error error;
@@ -251,7 +282,7 @@ static int run(struct check *check)
     check->directory = state ? artifacts_directory(state, name, check->artifacts) : NULL;
     free(state);
     free(name);
-    /* An unfinished report finds a wrong path now, and replaces the results of the last run. */
+    /* Writing the unfinished report now detects a wrong path early, and replaces older results. */
     if (!check->directory || write_junit(check, &error))
         return hive_options_fail(HIVE_EXIT_FAILED, &error);
     int result = hive_file_make_directories(check->directory, 0700, &error);
@@ -259,7 +290,7 @@ static int run(struct check *check)
         return hive_options_fail(HIVE_EXIT_FAILED, &error);
     const struct sigaction action = {.sa_handler = on_interrupt, .sa_flags = (int)SA_RESETHAND};
     sigaction(SIGINT, &action, NULL);
-    signal(SIGTERM, on_interrupt); /* timeout(1) sends it twice */
+    signal(SIGTERM, on_interrupt); /* timeout(1) sends SIGTERM twice */
     hive_buffer_format(&text, "checking %d copies of %s, seed %" PRId64 "\n", REPLICAS, check->report.program,
                        check->settings.seed);
     print(check->is_json ? stderr : stdout, &text);
@@ -280,7 +311,8 @@ static int run(struct check *check)
     return !status && stop > 0 ? 128 + stop : status;
 }
 
-/* One argument is a command line; several are its words. */
+/* Derives the program's command, the protocol and the settings of the report from the arguments and the
+ * terminal. A single argument that names no file is a command line; otherwise the arguments are its words. */
 static void prepare(struct check *check, const struct hive_strings *arguments)
 {
     for (size_t i = 0; i < arguments->count; i++)

@@ -5,6 +5,7 @@
 #include "hive/options.h"
 
 extern const struct hive_option check_options[];
+/* Runs the verb `launcher check`, and returns its exit status. */
 int check_run(const struct hive_command *command, int argc, char **argv);
 
 #endif

@@ -10,8 +10,8 @@
 #include "hive/memory.h"
 #include "hive/splitmix.h"
 
-#define PAUSE_MS       40  /* between the requests of a client */
-#define REPLY_MS       500 /* before it tries another replica */
+#define PAUSE_MS       40  /* the pause between a reply and the client's next request */
+#define REPLY_MS       500 /* the wait for a reply before a client tries another replica */
 #define NUDGE_MS       200
 #define NUDGE_EXTRA_MS 2000
 #define MIX_CLIENTS    4
@@ -20,7 +20,7 @@
 #define FLOOD_REPLY_MS 3000 /* early retries would bury a slow program */
 
 struct client {
-    /* Its last operation; or 0. */
+    /* The number of the client's last operation, or 0. */
     uint64_t number;
     int64_t sent_ms;
 };
@@ -32,6 +32,7 @@ bool clients_is_done(const struct trial *trial, uint64_t number)
 
 /* ---- replies ---- */
 
+/* Records a faulty reply in `slip`, unless that already has one. Frees `text`, which describes the fault. */
 static void take_slip(struct trial_slip *slip, uint64_t number, const struct replica_reply *reply, char *text)
 {
     if (!slip->number) {
@@ -48,6 +49,7 @@ static void on_value(void *has_value, uint64_t number)
     *(bool *)has_value = true;
 }
 
+/* Records a slip if a successful reply has the wrong type, or its value in the wrong field or form. */
 static void check_form(struct trial *trial, uint64_t number, const struct replica_reply *reply)
 {
     const struct protocol *protocol = trial->settings->protocol;
@@ -72,6 +74,8 @@ static void check_form(struct trial *trial, uint64_t number, const struct replic
                               protocol->is_piped ? "number" : "string"));
 }
 
+/* Updates the trial's leader after the put `number` was acknowledged. Kills that leader if `fatal_put` asks
+ * for it. */
 static void take_commit(struct trial *trial, uint64_t number)
 {
     int leader = traffic_take_commit(trial, number);
@@ -101,7 +105,8 @@ static bool is_addressed(const struct trial_request *request, const struct repli
     return reply->client_of == request->to && reply->client == request->client;
 }
 
-/* The operation that a reply is for; or 0. */
+/* Returns the number of the operation that a reply answers, or 0 if there is none. Sets `has_old_id` if the
+ * reply has the id of an earlier trial. */
 static uint64_t find_operation(struct trial *trial, const struct replica_reply *reply)
 {
     int64_t number = reply->id - trial->id_base;
@@ -133,7 +138,7 @@ void clients_on_reply(void *context, int from, const struct replica_reply *reply
     request->replied_us = trial_now_us(trial);
     request->from = from;
     request->leader = reply->leader;
-    if (*open == number && reply->outcome != REPLICA_FAILED) /* after that, it may still take effect */
+    if (*open == number && reply->outcome != REPLICA_FAILED) /* a failed request may still take effect */
         *open = 0;
     if (reply->outcome == REPLICA_OK)
         check_form(trial, number, reply);
@@ -153,7 +158,8 @@ void clients_on_reply(void *context, int from, const struct replica_reply *reply
 
 /* ---- requests ---- */
 
-/* One from `first` on without an open request. If there is none, the one that has waited longest gives up. */
+/* Returns a client of the replica, from `first` on, that has no open request. If all have one, returns the
+ * client that has waited longest, which then gives up its request. */
 static int choose_client(const struct trial *trial, int replica, int first)
 {
     const uint32_t *open = trial->open_requests[replica];
@@ -164,7 +170,8 @@ static int choose_client(const struct trial *trial, int replica, int first)
     return chosen;
 }
 
-/* With `original`, it has the id of that operation. */
+/* Adds an operation to the history, sends its request to the replica, and returns its number. If `expected`
+ * is not 0, the request is a cas. If `original` is not 0, the request has the id of that operation. */
 static uint64_t invoke(struct trial *trial, enum hive_history_type type, unsigned key, uint64_t expected,
                        int replica, uint64_t original)
 {
@@ -212,7 +219,7 @@ uint64_t clients_put_twin(struct trial *trial, unsigned key, uint64_t original)
 
 struct nudges {
     int64_t last_ms, extra_ms;
-    /* At the last one. */
+    /* The count of appends at the last nudge. */
     int64_t appends;
 };
 
@@ -226,8 +233,9 @@ static int64_t count_appends(const struct trial *trial, unsigned side)
     return count;
 }
 
-/* Some programs check their timers only when a message arrives, or send a put only with later ones. While a
- * leader is at work, nudges become rare: each one adds to a log that it may have to repair entry by entry. */
+/* Sends each replica of `side` a request for key 0 (a nudge), if one is due. Some programs check their timers
+ * only when a message arrives, or send a put only with later ones. While a leader sends appends, nudges
+ * become rare, because each one adds to a log that the leader may have to repair entry by entry. */
 static void nudge(struct trial *trial, enum hive_history_type type, unsigned side, struct nudges *nudges)
 {
     if (trial->clock_ms < nudges->last_ms + NUDGE_MS + nudges->extra_ms)
@@ -252,7 +260,7 @@ static bool is_due(const struct trial *trial, struct client client, int64_t repl
                 client.sent_ms + (trial->requests[client.number].has_reply ? PAUSE_MS : reply_ms));
 }
 
-/* `replica`, or the next one on that side. */
+/* Returns `replica` if it is alive and in `side`, and otherwise the next replica that is. */
 static int within(const struct trial *trial, unsigned side, int replica)
 {
     for (int i = 0; i < REPLICAS && !(side & trial->alive & ONLY(replica % REPLICAS)); i++)
@@ -260,6 +268,8 @@ static int within(const struct trial *trial, unsigned side, int replica)
     return replica % REPLICAS;
 }
 
+/* Returns the replica of `side` for the client's next request: the presumed leader at first and after a
+ * success, the replica that a redirect has named, or else the next one in turn. */
 static int next_target(const struct trial *trial, struct client client, unsigned side)
 {
     if (!client.number || clients_is_done(trial, client.number))
@@ -306,6 +316,7 @@ bool clients_go_on(struct trial *trial, struct wait *wait)
     return trial_turn(trial, wait->until_ms);
 }
 
+/* Sends requests for `key` to `side` until one gets an "ok". Returns false if the wait ends first. */
 static bool keep_trying(struct trial *trial, enum hive_history_type type, unsigned key, unsigned side,
                         struct wait wait)
 {
@@ -319,7 +330,7 @@ static bool keep_trying(struct trial *trial, enum hive_history_type type, unsign
                 return true;
         if (is_due(trial, client, REPLY_MS))
             client = send_request(trial, type, key, next_target(trial, client, side));
-        /* A put would hide the stale state of a new leader, but a correct one may be waiting for it. */
+        /* A put would hide the stale state of a new leader, but a correct leader may be waiting for a put. */
         bool is_late = trial->clock_ms - began_ms > trial->settings->timeout_ms / 2;
         nudge(trial, is_late ? PUT : type, side, &nudges);
     } while (clients_go_on(trial, &wait));
@@ -339,7 +350,7 @@ static void require(struct trial *trial, enum hive_history_type type, unsigned k
         return;
     trial->required = type;
     int64_t began_us = trial_now_us(trial), ms = trial_patience_ms(trial->settings->timeout_ms);
-    if (needs_repair && !trial->traffic.last_index) /* its steps may not show */
+    if (needs_repair && !trial->traffic.last_index) /* the steps of the repair may not be visible */
         ms += 2 * trial->settings->timeout_ms;
     if (keep_trying(trial, type, key, side, clients_begin_wait(trial, ms)) || trial_is_over(trial))
         return;
@@ -394,7 +405,7 @@ void clients_flood(struct trial *trial, unsigned side, int count)
 
 bool clients_await_broadcast(struct trial *trial, unsigned replicas, enum capture capture)
 {
-    /* A candidate may put a request into its log once it leads, so it first gets the time to do without. */
+    /* Nudges begin late, because a candidate may put their requests into its log once it leads. */
     struct nudges nudges = {.last_ms = trial->clock_ms + 2 * trial->election_ms};
     traffic_capture(trial, replicas, capture);
     int64_t until_ms = trial->clock_ms + trial_patience_ms(trial_timer_ms(trial) + trial->election_ms);

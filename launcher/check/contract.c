@@ -18,7 +18,7 @@ static const struct rule clause_of_applying = {
 static const struct rule clause_of_terms = {
     .text = "Without faults, a leader keeps its term, and GetState reports that term at all peers."};
 
-/* Those that the adapter checks. The name is the event with which it reports a breach. */
+/* The clauses that the adapter checks. Each name is the event with which the adapter reports a breach. */
 static const struct rule clauses[] = {
     {"order", .text = "applyCh delivers each index once and in order, from 1 or from the last snapshot."},
     {"commands", .text = "The first command that Start accepts has index 1. The lab allows no no-op there."},
@@ -28,7 +28,8 @@ static const struct rule clauses[] = {
     {"stuck", .text = "Raft's methods return promptly, also if the reader of applyCh calls them."},
 };
 
-/* Call it before the trial is given up. */
+/* Records that `replicas` have breached the clause. Call it before trial_give_up, after which no step is
+ * drawn. */
 static void breach(struct trial *trial, const struct rule *clause, bool is_stall, unsigned replicas)
 {
     if (!is_stall)
@@ -40,6 +41,7 @@ static void breach(struct trial *trial, const struct rule *clause, bool is_stall
 
 /* ---- reports of the adapter ---- */
 
+/* Adds the operation with the request id `id`, if there is one, to those that show the breach. */
 static void show_op(struct trial *trial, int64_t id)
 {
     int64_t number = id - trial->id_base;
@@ -47,6 +49,8 @@ static void show_op(struct trial *trial, int64_t id)
         trial->contract.ops[trial->contract.op_count++] = (uint64_t)number;
 }
 
+/* Records the entry that the peer `from` has applied. Ends the trial with a breach if a peer has applied
+ * another command with the same index. */
 static void compare_entry(struct trial *trial, int from, const cJSON *status)
 {
     struct contract *contract = &trial->contract;
@@ -71,6 +75,7 @@ static void compare_entry(struct trial *trial, int from, const cJSON *status)
                   trial_peers(trial, first->replica | ONLY(from)).text);
 }
 
+/* Ends the trial with a breach if two peers have reported that they lead in the same term. */
 static void compare_leaders(struct trial *trial, int from)
 {
     int leaders[2];
@@ -153,8 +158,8 @@ void contract_await_start(struct trial *trial, uint64_t number)
                     trial->settings->timeout_ms);
 }
 
-/* Returns true if all peers report the term, and one of them leads. The last reply does not show which one,
- * since a former leader may acknowledge an old put late. */
+/* Returns true if all peers that are alive report `term`, and one of them leads. The last reply does not show
+ * which one, since a former leader may acknowledge an old put late. */
 static bool all_follow(const struct trial *trial, uint64_t term)
 {
     bool has_leader = false;
@@ -167,14 +172,15 @@ static bool all_follow(const struct trial *trial, uint64_t term)
     return has_leader;
 }
 
-/* The index of the last put, or a later one that its leader has applied. */
+/* Returns the highest index that the replica that acknowledged the last put has applied. This is the index of
+ * that put, or a later one. */
 static uint64_t last_index(const struct trial *trial)
 {
     return network_replica(trial->network, trial->requests[trial->last_put].from).applied;
 }
 
-/* Followers learn of a commit only from a leader that has committed in its own term, so each new term gets
- * another put. */
+/* Commits a put, and waits until all peers have applied it and follow one leader. Followers see a commit only
+ * if their leader has committed an entry in its own term, so each new term gets another put. */
 void contract_require_agreement(struct trial *trial, int64_t quiet_ms)
 {
     if (!trial->settings->is_lab)

@@ -1,5 +1,6 @@
-/* What the Go lab requires beyond right answers. Its adapter reports what each peer does at the lab's
- * interface, so this is observed, unlike the meaning of messages. */
+/* The contract of the Go lab: what the lab requires of its interface beyond right answers. The adapter
+ * reports what each peer does at that interface, so these facts are observed, whereas the meaning of messages
+ * is guessed. A clause is one rule of the contract, and a breach is a violation of a clause. */
 #ifndef CHECK_CONTRACT_H
 #define CHECK_CONTRACT_H
 
@@ -9,28 +10,29 @@
 struct trial;
 
 struct applied_entry {
-    /* The first replica that applied it, as a set; and the id of its request, or 0. */
+    /* The first replica that applied the entry, as a set; and the id of the entry's request, or 0. */
     unsigned replica;
     int64_t id;
 };
 
-/* Zeroed: nothing was reported. It owns its pointers, except `breached`. */
+/* What the peers have reported during a trial. It starts zeroed, and owns its pointers, except `breached`. */
 struct contract {
     /* Some peer has led, saved something, or ignored calls of Snapshot. */
     bool has_led, has_saved, ignores_snapshots;
-    /* Of the latest request for which Start has returned true. */
+    /* The id of the latest request for which Start has returned true. */
     int64_t accepted_id;
-    /* By index. */
+    /* The applied entries, by their index in the log. */
     struct applied_entry *entries;
     size_t entry_count;
-    /* Names the fields of RPCs that are in lower case; or NULL. */
+    /* A message that names the fields of RPCs that are in lower case, or NULL. */
     char *fields;
 
-    /* The clause that has ended the trial, or NULL; and it requires progress, not safety. */
+    /* The clause whose breach has ended the trial, or NULL. `is_stall` says that the clause requires
+     * progress, and not safety. */
     const struct rule *breached;
     bool is_stall;
     int64_t breached_us;
-    /* The operations that show it, and where the goroutines wait. */
+    /* The operations that show the breach. `waits` says where the goroutines wait. */
     uint64_t ops[2];
     size_t op_count;
     char *waits;
@@ -38,7 +40,8 @@ struct contract {
 
 extern const struct rule clause_of_leaders, clause_of_agreement;
 
-/* For network_config; the context is the trial. */
+/* Takes a status message from the adapter of the peer `from`, and ends the trial if it shows a breach of the
+ * contract. This is the `reported` callback of network_config, and `context` is the trial. */
 void contract_on_status(void *context, int from, const cJSON *status);
 void contract_finish(struct contract *contract);
 
@@ -49,15 +52,17 @@ void contract_finish(struct contract *contract);
  * - "no-snapshots": the adapter does not call Snapshot, until the replica restarts. */
 void contract_order(struct trial *trial, unsigned replicas, const char *order, const char *reply);
 
-/* The replicas that are alive, and have not applied `index`. */
+/* Returns the set of replicas that are alive and have not applied `index`. */
 unsigned contract_lagging(const struct trial *trial, uint64_t index);
-/* Waits until Start has returned for a request, or the adapter reports that it does not. */
+/* If the program is a lab, waits until Start has accepted the operation `number`, or the adapter has replied
+ * to it. */
 void contract_await_start(struct trial *trial, uint64_t number);
-/* In a whole network, commits a put. All peers have to apply it, and to keep their leader for `quiet_ms`.
- * Does nothing for other programs. */
+/* Commits a put, and requires that all peers of a lab apply it and keep their leader for `quiet_ms`.
+ * Otherwise, the trial ends with a breach. No link may be cut. Does nothing if the program is not a lab. */
 void contract_require_agreement(struct trial *trial, int64_t quiet_ms);
 
-/* For a lab that has applied nothing: what works, and the part of the lab that comes next. */
+/* Returns a sentence that says how far a lab got that has applied nothing. Sets `*next` to the part of the
+ * lab that is to be written next. Both texts are static. */
 const char *contract_describe_stage(const struct trial *trial, const char **next);
 
 #endif

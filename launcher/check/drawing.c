@@ -10,7 +10,7 @@
 
 #define COLUMNS  80
 #define ROWS_MIN 3
-#define CLIENT   REPLICAS /* its lane */
+#define CLIENT   REPLICAS /* the lane of the client */
 #define EVENTS   (TRIAL_STEPS + CONTRADICTION_OPS * (2 + REPLICAS))
 
 struct event {
@@ -28,6 +28,7 @@ struct drawing {
     unsigned down, cut_off, leader;
 };
 
+/* Adds the events of an operation: its request, its reply, and each replica's sending of the put. */
 static void add_op(struct drawing *drawing, const struct verdict_op *op)
 {
     const struct trace *trace = &op->request.trace;
@@ -41,7 +42,8 @@ static void add_op(struct drawing *drawing, const struct verdict_op *op)
     }
 }
 
-/* A leader is noticed at a commit, but has led since it sent the put. */
+/* Adds a step of the scenario to the events. A leader is noticed only at a commit, but has led since it sent
+ * the put, so its step moves back to that time, though not before `earliest_us`. */
 static void add_step(struct drawing *drawing, const struct trial_step *step, int64_t earliest_us)
 {
     int64_t at_us = step->at_us;
@@ -156,7 +158,8 @@ static bool is_detail(const struct event *event)
     return event->kind == EVENT_STEP || event->kind == EVENT_SPREAD;
 }
 
-/* There is a row for each event. */
+/* Removes up to `most` rows from the drawing, and returns how many it has removed. Steps and messages between
+ * replicas go before requests and replies. The drawing must have one row for each event. */
 static int omit_rows(struct drawing *drawing, int most)
 {
     struct lanes *lanes = &drawing->lanes;
@@ -174,6 +177,7 @@ static int omit_rows(struct drawing *drawing, int most)
     return omitted;
 }
 
+/* Appends a heading that gives the lab's peer number above the lane of each replica. */
 static void draw_peers(const struct lanes *lanes, const struct trial_settings *settings,
                        struct hive_buffer *text)
 {

@@ -13,7 +13,7 @@
 #define SAMPLE_WEIGHT      0.15
 #define PRESSURE_MAX       0.25
 #define JOBS_PER_PROCESSOR 6
-#define JOBS_MAX           16 /* each has about 35 open files */
+#define JOBS_MAX           16 /* each scenario has about 35 open files */
 #define SPARE_KIB          (1024L * 1024)
 #define PROC_BYTES         65536
 
@@ -23,7 +23,8 @@ static int count_processors(void)
     return sched_getaffinity(0, sizeof set, &set) == 0 ? CPU_COUNT(&set) : 1;
 }
 
-/* The number after the first `label` and `spaces` further spaces; -1 if there is none. */
+/* Reads the file at `path`, and returns the number that follows the first `label` and `spaces` further
+ * spaces. Returns -1 if the file or that place does not exist. */
 static long read_number(const char *path, const char *label, int spaces)
 {
     struct hive_buffer text = {0};
@@ -45,7 +46,7 @@ bool machine_sample(struct machine *machine)
 {
     int64_t due_ms = hive_clock_monotonic_ms() + SAMPLE_MS;
     uv_sleep(SAMPLE_MS);
-    bool is_late = hive_clock_monotonic_ms() > due_ms + SAMPLE_MS; /* as under the quota of a container */
+    bool is_late = hive_clock_monotonic_ms() > due_ms + SAMPLE_MS; /* as under a container's CPU quota */
     long other_runnable = read_number("/proc/loadavg", " ", 2) - 1;
     bool is_busy = is_late || other_runnable > count_processors();
     machine->pressure += SAMPLE_WEIGHT * (is_busy - machine->pressure);

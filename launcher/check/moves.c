@@ -1,4 +1,5 @@
-/* Only a connected majority has to answer. Whatever else is missing is no failure of the program. */
+/* Only a connected majority has to answer. If anything else does not happen, the scenario is not tested, but
+ * the program does not fail. */
 #include "check/moves.h"
 
 #define SETTLE_ATTEMPTS 3
@@ -59,15 +60,15 @@ uint64_t move_strand(struct trial *trial, int leader, unsigned key, int count)
     uint64_t first = clients_send(trial, PUT, key, leader, 0);
     for (int i = 1; i < count; i++)
         clients_send(trial, PUT, 0, leader, 0);
-    /* A leader that waits for replies may hold the put back, but has no reason to refuse it. */
+    /* A leader that waits for replies may hold the put back, but has no reason to refuse the put. */
     bool is_sent = clients_await_spread(trial, leader, first) && trial->traffic.has_values;
     trial_expect(trial, is_sent || !trial->requests[first].has_reply,
                  "the leader in the minority took no put");
     return first;
 }
 
-/* The delay keeps the news of the commit from the followers. A program may give up on slow replies, so it
- * does not have to answer while there is one. */
+/* Delays all messages while the put is committed, so that the leader is killed before its followers see the
+ * commit. A program may give up on slow replies, so it does not have to answer during the delay. */
 void move_put_and_kill_leader(struct trial *trial, unsigned side)
 {
     const int64_t delays_ms[] = {trial_patience_ms(20), 10};

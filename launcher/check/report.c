@@ -11,7 +11,7 @@
 #include "hive/terminal.h"
 
 #define RULE_COLUMNS 68
-#define SCREEN_ROWS  22 /* of 24, without the totals and the prompt */
+#define SCREEN_ROWS  22 /* of 24 rows, without the totals and the prompt */
 #define UNFINISHED   "the check did not finish"
 
 static const struct {
@@ -70,7 +70,7 @@ enum hive_exit check_report_status(const struct check_report *report)
 
 /* ---- causes and rules ---- */
 
-/* The first failure with the same cause. */
+/* Returns the first verdict in the report that seems to have the same cause as `failure`. */
 static const struct verdict *cause_of(const struct check_report *report, const struct verdict *failure)
 {
     const struct verdict *first = report->verdicts;
@@ -79,13 +79,14 @@ static const struct verdict *cause_of(const struct check_report *report, const s
     return first;
 }
 
-/* A rule is suspected if a failure may have to do with it. The text leaves such a rule out, because nothing
- * that was seen speaks for or against it. */
+/* What the check has shown about a rule. A rule is suspected if a failure may have to do with it. The text
+ * report leaves such a rule out, because nothing that was seen speaks for or against it. */
 enum coverage { RULE_NO_FAULT, RULE_CONTRADICTED, RULE_NOT_TESTED, RULE_SUSPECTED, COVERAGES };
 static const char *const coverage_texts[] = {"no fault seen", "contradicted", "not tested"};
 static const char *const coverage_codes[] = {"exercised", "suspected", "not_tested", "suspected"};
 
-/* No fault was seen if each of its scenarios has passed, and none of their runs has failed for any reason. */
+/* Returns what the verdicts show about the rule. The result is RULE_NO_FAULT only if each scenario for the
+ * rule has passed, and none of their runs has failed for any reason. */
 static enum coverage coverage_of(const struct check_report *report, const struct rule *rule)
 {
     for (size_t i = 0; i < report->count; i++)
@@ -127,7 +128,8 @@ void check_report_line(const struct verdict *verdict, struct hive_buffer *text)
                                                                : verdict->scenario->summary);
 }
 
-/* Breaks lines at the last space within `columns`. */
+/* Appends `lines`, escaped and indented, with `label` before the first line. A long line is broken at the
+ * last space within `columns`. Appends nothing if `lines` is NULL. */
 static void describe_part(struct hive_buffer *text, const char *label, const char *lines, size_t columns)
 {
     for (; lines && *lines; label = "") {
@@ -153,7 +155,8 @@ static void describe_rule(struct hive_buffer *text, const struct rule *rule)
     }
 }
 
-/* Drops the last `*omitted` lines of a part, but not its first, and subtracts them. */
+/* Appends `lines` under `label`, without up to `*omitted` of the last lines, but always with the first line.
+ * Subtracts the number of dropped lines from `*omitted`. */
 static void describe_start(struct hive_buffer *text, const char *label, const char *lines, int *omitted)
 {
     size_t start = text->size;
@@ -166,7 +169,8 @@ static void describe_start(struct hive_buffer *text, const char *label, const ch
     }
 }
 
-/* False if it has not that many lines to omit. */
+/* Appends the explanation of a failure to `text`, shortened by `omitted` lines. Returns false if the
+ * explanation has fewer lines that can be left out. */
 static bool explain(const struct check_report *report, const struct verdict *verdict, int omitted,
                     struct hive_buffer *text)
 {
@@ -195,6 +199,7 @@ static bool explain(const struct check_report *report, const struct verdict *ver
     return omitted == 0;
 }
 
+/* Returns the number of rows that the non-empty lines of `text` fill on a terminal of this width. */
 static size_t count_rows(const char *text, size_t columns)
 {
     size_t rows = 0, width = 0;
@@ -207,7 +212,8 @@ static size_t count_rows(const char *text, size_t columns)
     return rows;
 }
 
-/* On a terminal, it fits into one screen. */
+/* Appends the explanation of a failure to `text`. On a terminal, it is shortened to fit one screen if
+ * possible. */
 static void explain_briefly(const struct check_report *report, const struct verdict *verdict,
                             struct hive_buffer *text)
 {
@@ -221,7 +227,8 @@ static void explain_briefly(const struct check_report *report, const struct verd
     hive_buffer_finish(&brief);
 }
 
-/* Names the scenarios that have failed like `cause`, unless it is the only failure of its kind. */
+/* Appends the names of the scenarios that have failed in the same way as `cause`. Appends nothing if there is
+ * only one such failure and the scenarios were not repeated. */
 static void describe_group(const struct check_report *report, const struct verdict *cause,
                            struct hive_buffer *text)
 {
@@ -245,7 +252,8 @@ static void describe_group(const struct check_report *report, const struct verdi
     hive_buffer_finish(&names);
 }
 
-/* If most rules were not tested, as with --only, they are only counted. */
+/* Appends the list of the rules of Raft, grouped by what the check has shown about them. If most rules were
+ * not tested, as with --only, those are only counted. */
 static void describe_rules(const struct check_report *report, struct hive_buffer *text)
 {
     int counts[COVERAGES] = {0};
@@ -349,8 +357,8 @@ static void add_failure(struct hive_buffer *json, const struct verdict *verdict)
         hive_json_append_string(json, verdict->hints.items[i], strlen(verdict->hints.items[i]));
     }
     hive_buffer_append_text(json, "]");
-    /* Scripts give marks by the rule under test. They expect strings, except for a crash, a slip or a silent
-     * replica. */
+    /* Grading scripts give marks by the rule under test. They expect strings in these fields, except after a
+     * crash, a slip or a silent replica. */
     const struct rule *subject = verdict->tested_rule ? verdict->tested_rule : verdict->rule;
     const struct rule rule = subject ? *subject : (struct rule){0};
     const char *none =
@@ -408,7 +416,8 @@ void check_report_json(const struct check_report *report, struct hive_buffer *js
 
 /* ---- JUnit ---- */
 
-/* `text` is UTF-8 without control characters. XML does not allow U+FFFE and U+FFFF either. */
+/* Appends `text` to `xml` with XML's escapes. `text` is NULL, or UTF-8 without control characters. U+FFFE and
+ * U+FFFF are dropped, because XML does not allow them. */
 static void add_xml(struct hive_buffer *xml, const char *text)
 {
     for (; text && *text; text++) {

@@ -1,4 +1,4 @@
-/* The texts are for someone who has just read the paper. */
+/* The texts of the rules are written for someone who has just read the Raft paper. */
 #include "check/rules.h"
 
 #include <stddef.h>

@@ -3,8 +3,8 @@
 #define CHECK_RULES_H
 
 struct rule {
-    /* A few words, a section of the extended Raft paper, and a name in share/lessons. A clause of the
-     * lab's contract has no section and no lesson. */
+    /* The rule's short name, its section in the extended Raft paper, its lesson in share/lessons, and its
+     * full text. A clause of the lab's contract has no section and no lesson. */
     const char *name, *section, *lesson, *text;
 };
 
@@ -14,7 +14,7 @@ extern const struct rule rule_of_elections, rule_of_commits, rule_of_reads, rule
     rule_of_old_votes, rule_of_slow_replies, rule_of_loading, rule_of_old_replies, rule_of_own_term,
     rule_of_stored_votes, rule_of_cas;
 
-/* All of them, in the order of the paper; ends with NULL. */
+/* All rules of Raft, in the order of the paper. The list ends with NULL. */
 extern const struct rule *const rules[];
 
 #endif

@@ -1,4 +1,4 @@
-/* A trial has an event loop of its own, and has ended its processes before the thread ends. */
+/* Each trial has an event loop of its own, and ends its processes before the thread of the run ends. */
 #include "check/run.h"
 
 #include <inttypes.h>
@@ -29,6 +29,8 @@ void run_read_step(const struct run *run, char step[TRIAL_TEXT])
     pthread_mutex_unlock(&steps_lock);
 }
 
+/* Saves the recording of a failed trial. Gives the verdict the paths of the logs and the recording, and the
+ * commands that repeat and replay the failure. */
 static void keep_evidence(struct run *run, struct trial *trial)
 {
     struct verdict *verdict = &run->verdict;
@@ -50,7 +52,7 @@ static void keep_evidence(struct run *run, struct trial *trial)
     verdict->watch = hive_buffer_take(&watch);
 }
 
-/* What an earlier attempt has seen is not forgotten. */
+/* Replaces the run's verdict with that of the trial, but keeps the warnings of earlier attempts. */
 static void judge(struct run *run, struct trial *trial)
 {
     struct verdict earlier = run->verdict;
@@ -61,7 +63,8 @@ static void judge(struct run *run, struct trial *trial)
     verdict_finish(&earlier);
 }
 
-/* True if it may have missed a bug. */
+/* Runs one trial of the scenario, and stores its verdict in `run`. Returns true if the situation did not
+ * arise and another attempt may help. */
 static bool attempt(struct run *run)
 {
     struct trial trial;

@@ -1,5 +1,5 @@
-/* A scenario with one seed, on a thread of its own: trials until its situation has arisen, and the evidence
- * of a failure. */
+/* A run is a scenario with one seed, on a thread of its own. It repeats trials until the scenario's situation
+ * has arisen, and keeps the logs and the recording of a failure. */
 #ifndef CHECK_RUN_H
 #define CHECK_RUN_H
 
@@ -11,12 +11,13 @@ struct run {
     const struct scenario *scenario;
     struct trial_settings settings;
     int attempts;
-    /* If it serves no request, the program is tried with other options. */
+    /* This is the first run of the check. If the program serves no request in it, other options are tried. */
     bool is_first;
-    /* Owned. Where a failure is kept, and the command that repeats it. */
+    /* The directory in which a failure is kept, and the command that repeats the run. Both are owned. */
     char *directory, *repeat;
 
-    /* After run_has_ended: 0 and a verdict, which the caller finishes, or a negative errno and a message. */
+    /* Valid after run_has_ended: 0 and a verdict, which the caller finishes, or a negative errno and
+     * `error`. */
     int result;
     struct verdict verdict;
     struct hive_error error;
@@ -26,15 +27,16 @@ struct run {
     char step[TRIAL_TEXT];
 };
 
-/* 0, or a negative errno and a message. */
+/* Starts the run on a new thread. Returns 0, or a negative errno and a message. */
 int run_start(struct run *run, struct hive_error *error);
-/* After true, it may only be started again. */
+/* Returns true if the run has ended, and then joins its thread. After that, do not call this function again
+ * unless the run was restarted. */
 bool run_has_ended(struct run *run);
-/* Half of its time is left for another attempt. */
+/* Returns true if more than half of the run's time limit is left for another attempt. */
 bool run_may_repeat(const struct run *run);
-/* Forgets its verdict, and removes the evidence. */
+/* Frees the verdict of the run, and removes the directory with its logs and recording. */
 void run_discard(struct run *run);
-/* What it does now. */
+/* Copies the text of the run's current step to `step`. It may be called while the run's thread is active. */
 void run_read_step(const struct run *run, char step[TRIAL_TEXT]);
 
 #endif

@@ -1,6 +1,7 @@
-/* The first scenario runs alone. Then new replicas show whether they remember it: copies that share files
- * must never run at once, because they could damage these for good. Fixed ports and a lack of memory or
- * processors do no such harm, so a run that may have suffered from them is only repeated alone. */
+/* The first scenario runs alone. Then new replicas are started to see whether they still have its values,
+ * which would mean that copies of the program share files. Such copies must never run at once, because they
+ * could damage the files for good. Fixed ports and a lack of memory or processors do no such harm, so a run
+ * that may have suffered from them is only repeated alone. */
 #include "check/runs.h"
 
 #include <stdlib.h>
@@ -10,7 +11,7 @@
 #include "hive/clock.h"
 #include "hive/memory.h"
 
-#define START_GAP_MS 100 /* so that the samples show what the last start has cost */
+#define START_GAP_MS 100 /* so that the samples show the load that the last start has added */
 #define STOP_HERE    (-1)
 
 enum phase { WAITING, RUNNING, DONE };
@@ -26,7 +27,7 @@ struct plan {
     struct slot *slots;
     struct machine machine;
     int64_t jobs, running, started_ms;
-    /* Runs before this one are in the report. */
+    /* The index of the first run that is not in the report yet. */
     size_t reported;
     int result;
     struct hive_error *error;
@@ -49,6 +50,7 @@ static void skip(struct plan *plan, size_t index)
 
 /* ---- starting ---- */
 
+/* Returns true if the run of `slot` may start now, beside the runs that are active. */
 static bool may_join(const struct plan *plan, const struct slot *slot)
 {
     bool is_exclusive = slot->needs_solitude;
@@ -60,7 +62,8 @@ static bool may_join(const struct plan *plan, const struct slot *slot)
     return plan->runs->jobs || machine_has_room(&plan->machine);
 }
 
-/* Those that need the machine for themselves go last, so that they keep no others waiting. */
+/* Returns the index of the next run to start, or SIZE_MAX if none is waiting. Except for the first run, those
+ * that must run alone go last, so that they keep no others waiting. */
 static size_t find_next(const struct plan *plan)
 {
     for (int pass = 0; pass < 2; pass++)
@@ -85,6 +88,7 @@ static void start_next(struct plan *plan)
 
 /* ---- ending ---- */
 
+/* Lets only one run be active at a time from now on, and adds a warning with the reason to the report. */
 static void go_on_alone(struct plan *plan, enum warning_kind kind, const char *reason)
 {
     char *text = hive_format("%s, so scenarios ran one at a time", reason);
@@ -93,9 +97,11 @@ static void go_on_alone(struct plan *plan, enum warning_kind kind, const char *r
     plan->jobs = 1;
 }
 
+/* Decides after the first run whether the check ends early, or whether the other runs must go one at a time
+ * because the program keeps files outside its directory. */
 static void judge_first(struct plan *plan, const struct run *first)
 {
-    /* A breach of the lab's contract ends a run before the reply that was on its way. */
+    /* A breach of the lab's contract can end a run before the first reply arrives. */
     bool is_breach = first->settings.is_lab && first->verdict.kind == VERDICT_BROKEN;
     if (verdict_is_failure(&first->verdict) && !first->verdict.acknowledged && !is_breach) {
         end_early(plan, "the program served no request");
@@ -124,6 +130,8 @@ static bool has_stalled_before(const struct plan *plan, const struct verdict *st
     return is_found;
 }
 
+/* Accepts the verdict of a run that has ended. If other runs may have caused its failure, the run is queued
+ * to be repeated alone instead. */
 static void take_verdict(struct plan *plan, size_t index)
 {
     struct run *run = &plan->runs->items[index];
@@ -132,7 +140,7 @@ static void take_verdict(struct plan *plan, size_t index)
     bool is_failure = verdict_is_failure(verdict), is_stall = verdict->kind == VERDICT_NO_PROGRESS;
     bool may_have_collided = is_failure && (!verdict->acknowledged || verdict->may_lack_resources);
     bool was_crowded = slot->busy_samples > slot->samples / 2;
-    /* The first run was alone, so company is not the cause of a failure like its own. */
+    /* The first run was alone, so other runs are not the cause of a failure that is like its failure. */
     bool is_known = is_failure && plan->reported && verdict_is_like(plan->runs->report->verdicts, verdict);
     if (slot->had_company && (may_have_collided || (is_stall && was_crowded)) && !is_known &&
         run_may_repeat(run)) {
@@ -154,6 +162,8 @@ static void take_verdict(struct plan *plan, size_t index)
         judge_first(plan, run);
 }
 
+/* Updates the state of one run: skips it if it waits and the check has stopped, counts the sample `is_busy`
+ * of the load while it is active, and takes its result once it has ended. */
 static void look_after(struct plan *plan, size_t index, bool is_busy)
 {
     struct run *run = &plan->runs->items[index];

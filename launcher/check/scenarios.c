@@ -62,7 +62,7 @@ void scenario_run(const struct scenario *scenario, struct trial *trial)
     if (scenario->lab == LAB_WHOLE_LOG)
         contract_order(trial, ALL, "no-snapshots", NULL);
     int64_t began_ms = trial->clock_ms;
-    clients_require_all(trial, PUT, ALL); /* so it does not matter what an earlier run has stored */
+    clients_require_all(trial, PUT, ALL); /* overwrites what an earlier run may have stored */
     trial->election_ms = SETTLE_MS + trial->clock_ms - began_ms;
     if (trial->election_ms > trial->settings->timeout_ms / 2) /* a slow start must not multiply all waits */
         trial->election_ms = trial->settings->timeout_ms / 2;
@@ -74,7 +74,7 @@ void scenario_run(const struct scenario *scenario, struct trial *trial)
     if (!trial_is_over(trial))
         scenario->run(trial);
     if (trial->is_miss_final || (trial->missed && scenario->needs_cas))
-        return; /* an unknown request may keep it from answering */
+        return; /* an unknown request may keep the program from answering */
     move_heal(trial);
     clients_require_all(trial, GET, ALL);
     contract_require_agreement(trial, 0);

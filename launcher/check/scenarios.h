@@ -8,17 +8,19 @@
 struct scenario {
     const char *name, *summary;
     void (*run)(struct trial *trial);
-    /* The rule that it was made to test, and another one that it exercises, or NULL. */
+    /* The rule that the scenario was made to test, and a second rule that it exercises, or NULL. */
     const struct rule *rule, *other_rule;
     bool needs_state, needs_cas;
-    /* LAB_SKIPS: it tests how requests are answered, which a lab leaves to the adapter. LAB_WHOLE_LOG: the
-     * adapter takes no snapshots, because one would replace the very entries that a bug damages. */
+    /* How the scenario treats a lab. With LAB_SKIPS, it tests how requests are answered, which a lab leaves
+     * to the adapter. With LAB_WHOLE_LOG, the adapter takes no snapshots, because a snapshot would replace
+     * the entries that a bug damages. */
     enum { LAB_RUNS, LAB_SKIPS, LAB_WHOLE_LOG } lab;
-    /* A reply of a wrong form fails it. The others go on, so that one slip does not hide their results. */
+    /* A reply of a wrong form fails this scenario. Other scenarios go on, so that one slip does not hide
+     * their results. */
     bool judges_types;
 };
 
-/* Ends with a zeroed one. */
+/* All scenarios, in the order of the report. The list ends with a zeroed entry. */
 extern const struct scenario scenarios[];
 
 /* Starts the replicas, writes all keys, runs the scenario, and reads the keys. */

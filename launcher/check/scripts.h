@@ -1,5 +1,6 @@
-/* What each scenario does after its keys were written. A script knows neither the messages nor the timeouts
- * of the program. It may leave faults behind. */
+/* A script is what a scenario does after its keys were written. It knows neither the messages nor the
+ * timeouts of the program. It may leave faults in place, because scenario_run heals the network afterwards.
+ * The table in scenarios.c says what each script tests. */
 #ifndef CHECK_SCRIPTS_H
 #define CHECK_SCRIPTS_H
 
@@ -7,7 +8,7 @@
 
 #define TRAFFIC_MS 1000
 
-/* scripts_clients.c */
+/* The scripts in scripts_clients.c, which test the answers to clients. */
 void script_no_faults(struct trial *trial);
 void script_answers(struct trial *trial);
 void script_cas(struct trial *trial);
@@ -15,7 +16,7 @@ void script_deposed_read(struct trial *trial);
 void script_killed_after_ok(struct trial *trial);
 void script_random(struct trial *trial);
 
-/* scripts_votes.c */
+/* The scripts in scripts_votes.c, which test elections. */
 void script_leader_killed(struct trial *trial);
 void script_stale_follower(struct trial *trial);
 void script_longer_log(struct trial *trial);
@@ -25,7 +26,7 @@ void script_own_vote(struct trial *trial);
 void script_late_votes(struct trial *trial);
 void script_restarted_voters(struct trial *trial);
 
-/* scripts_logs.c */
+/* The scripts in scripts_logs.c, which test replication and commits. */
 void script_isolated_write(struct trial *trial);
 void script_divergent_log(struct trial *trial);
 void script_misled_follower(struct trial *trial);

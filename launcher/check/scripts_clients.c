@@ -1,4 +1,4 @@
-/* Scenarios about what clients are answered. */
+/* The scripts of the scenarios that test the answers to clients. */
 #include "check/moves.h"
 #include "check/scripts.h"
 #include "hive/splitmix.h"
@@ -20,6 +20,8 @@ void script_no_faults(struct trial *trial)
 
 enum pair_result { PAIR_SERVED, PAIR_CONFUSED, PAIR_UNCLEAR };
 
+/* Sends a second put to the replica that got the operation `first`, with the same id if `is_twin`. Waits for
+ * the replies to both, and returns the number of the second put. */
 static uint64_t put_after(struct trial *trial, unsigned key, uint64_t first, bool is_twin)
 {
     const uint64_t second = is_twin ? clients_put_twin(trial, key, first)
@@ -29,8 +31,9 @@ static uint64_t put_after(struct trial *trial, unsigned key, uint64_t first, boo
     return second;
 }
 
-/* Two puts at once, and two in a row. Of twins, a table of open requests loses a reply, and a table of past
- * requests loses a put. */
+/* Sends the replica two puts at once, and then two in a row, and returns whether it has served or confused
+ * them. If `are_twins`, the puts of a pair come from two clients and have the same id. A program that stores
+ * open requests by id alone then loses a reply, and one that stores past requests by id alone loses a put. */
 static enum pair_result send_pairs(struct trial *trial, int replica, bool are_twins)
 {
     int64_t ms = CHANCE_MS + trial->election_ms;
@@ -46,8 +49,8 @@ static enum pair_result send_pairs(struct trial *trial, int replica, bool are_tw
     return clients_is_done(trial, get) && trial->history.ops[get].seen == first ? PAIR_CONFUSED : PAIR_SERVED;
 }
 
-/* A request may get no answer, so only a difference between twins and other pairs counts, and only if it
- * repeats. */
+/* Returns true if the replica confuses the requests of two clients that use the same id. Any request may go
+ * unanswered, so only a difference between such twins and other pairs counts, and only if it repeats. */
 static bool confuses_twins(struct trial *trial, int replica)
 {
     for (int round = 0; round < TWIN_ROUNDS; round++) {
@@ -68,7 +71,7 @@ void script_answers(struct trial *trial)
     trial->is_miss_final = !trial_expect(trial, is_answered, "a get of a missing key got no answer");
     if (!is_answered)
         return;
-    trial_degrade(trial, (struct network_link){.delay_ms = 10}); /* so both of a pair are open at once */
+    trial_degrade(trial, (struct network_link){.delay_ms = 10}); /* so both puts are open at once */
     bool is_confused = confuses_twins(trial, trial->leader) || confuses_twins(trial, move_follower(trial, 1));
     trial_degrade(trial, (struct network_link){0});
     if (is_confused && !trial->mistyped.number)
@@ -78,7 +81,8 @@ void script_answers(struct trial *trial)
                 "requests of two clients with the same \"msg_id\" were confused: keep them by \"src\", too"};
 }
 
-/* True if the program has compared. */
+/* Waits for the reply to the cas `number`. Returns true if the reply shows that the program has compared the
+ * value, with or without a match. */
 static bool await_cas(struct trial *trial, uint64_t number)
 {
     TRIAL_AWAIT(trial, trial->requests[number].has_reply, CHANCE_MS + trial->election_ms);
@@ -87,7 +91,8 @@ static bool await_cas(struct trial *trial, uint64_t number)
                                   request->outcome == REPLICA_MISSING);
 }
 
-/* A program without cas may refuse it, take it for another request, ignore it, or crash. */
+/* Sends a first cas, and returns true if the program implements it. A program without cas may refuse the
+ * request, take it for another one, ignore it, or crash. The scenario is then skipped or not tested. */
 static bool has_cas(struct trial *trial)
 {
     uint64_t number = clients_cas(trial, 1, trial->last_put, trial->leader);
@@ -135,10 +140,11 @@ void script_deposed_read(struct trial *trial)
     int old = move_settle(trial, ALL);
     clients_require(trial, PUT, 1, move_cut_off(trial, ONLY(old)));
     clients_await_answer(trial, clients_send(trial, GET, 1, old, 0));
-    trial_wait(trial, SETTLE_MS); /* for the recording */
+    trial_wait(trial, SETTLE_MS); /* so that the recording shows what follows */
 }
 
-/* Each replica gets a read as soon as it broadcasts. The delay lets that overtake the replies. */
+/* Kills the leader right after it has acknowledged a put, and sends each replica a get as soon as that
+ * replica broadcasts. Messages are delayed, so that the get overtakes the replies to the broadcast. */
 void script_killed_after_ok(struct trial *trial)
 {
     move_put_and_kill_leader(trial, ALL);
@@ -153,7 +159,8 @@ void script_killed_after_ok(struct trial *trial)
     clients_require(trial, GET, 1, ALL);
 }
 
-/* Clients use all replicas, before and after `side` has dealt with the fault. */
+/* Lets clients use all replicas during a fault, before and after `side` has committed a put despite the
+ * fault. */
 static void endure(struct trial *trial, unsigned side)
 {
     clients_mix(trial, ALL, SETTLE_MS);

@@ -1,4 +1,4 @@
-/* Scenarios about replication and commits. */
+/* The scripts of the scenarios that test replication and commits. */
 #include "check/moves.h"
 #include "check/rules.h"
 #include "check/scripts.h"
@@ -6,7 +6,7 @@
 
 #define BACKLOG         1000
 #define BACKLOG_MIN     20
-#define LAB_BACKLOG     120 /* its adapter needs more than 100 entries to see whether snapshots remove them */
+#define LAB_BACKLOG     120 /* the adapter needs over 100 entries to see whether snapshots remove them */
 #define SNAPSHOT_ROUNDS 3
 #define LAB_FLOODS      4
 
@@ -26,7 +26,9 @@ void script_isolated_write(struct trial *trial)
     clients_require_all(trial, GET, side);
 }
 
-/* The third leader begins with the end of its log, where the first has an entry of another term. */
+/* Leaves uncommitted puts in the log of the first leader, has that log repaired two leaders later, and reads
+ * from its replica. The third leader begins the repair at the end of its own log, where the first leader has
+ * an entry of another term. */
 void script_divergent_log(struct trial *trial)
 {
     int old = move_settle(trial, ALL);
@@ -49,7 +51,9 @@ void script_misled_follower(struct trial *trial)
     move_read_through(trial, follower);
 }
 
-/* If old entries stay at the end of its log, the first leader takes a stale candidate for up to date. */
+/* Has the longer log of a former leader repaired, and then lets that replica's vote decide the election of a
+ * stale candidate. If old entries stay at the end of the repaired log, the replica takes the candidate for up
+ * to date. */
 void script_repaired_voter(struct trial *trial)
 {
     int old = move_settle(trial, ALL);
@@ -68,9 +72,9 @@ static void fail_calls(struct trial *trial, int replica)
     contract_order(trial, ONLY(replica), "fail-calls", NULL);
 }
 
-/* Replaces a leader that has an entry of its own, and kills its successor. Then the old leader's append
- * arrives late, or else its lost calls fail. A lab's leader has the new term and its old log by then, so it
- * overwrites the successor's put if it sends another append without testing its role. */
+/* Replaces a leader that has an uncommitted entry, and kills its successor. Then the old leader's append
+ * arrives late or, with `fails_calls`, its lost calls fail. A lab's leader has the new term and its old log
+ * by then, so it overwrites the successor's put if it sends another append without testing its role. */
 static void depose(struct trial *trial, bool fails_calls)
 {
     int old = move_settle(trial, ALL);
@@ -117,7 +121,8 @@ static void hold_replies(struct trial *trial, int leader, unsigned followers)
     traffic_keep(trial, followers);
 }
 
-/* A call of a lab's leader to each follower fails while that leader stays in office. */
+/* Makes a call from a lab's leader to each follower fail while that leader still leads, and requires that the
+ * peers agree afterwards. */
 static void lose_replies(struct trial *trial)
 {
     int leader = move_settle(trial, ALL);
@@ -145,9 +150,11 @@ void script_duplicates(struct trial *trial)
     move_duplicate(trial, 0);
     trial_degrade(trial, (struct network_link){0});
     clients_require_all(trial, GET, ALL);
-    trial_kill(trial, ONLY(trial->leader)); /* shows what a follower has stored */
+    trial_kill(trial, ONLY(trial->leader)); /* the next leader shows what a follower has stored */
 }
 
+/* Commits a put, kills the leader `old`, delivers its kept messages late, and reads all keys. `what` names
+ * these messages. */
 static void deliver_after_put(struct trial *trial, int old, const char *what)
 {
     move_put_and_kill_leader(trial, ALL);
@@ -169,11 +176,12 @@ void script_late_message(struct trial *trial)
     clients_await_spread(trial, old, trial->last_put);
     trial_expect(trial, traffic_has_captured(trial, ONLY(old), trial->alive), "the leader sent no entry");
     traffic_keep(trial, ONLY(old));
-    clients_require(trial, PUT, 2, ALL); /* is undone if the old entry is appended again */
+    clients_require(trial, PUT, 2, ALL); /* a second append of the old entry would undo this put */
     deliver_after_put(trial, old, "an append");
 }
 
-/* The replies are of the leader's term, but older than the put and the get that they seem to confirm. */
+/* Holds back replies of the followers, and delivers them after the leader, now cut off, has got a put and a
+ * get. The replies are of the leader's term, but older than the requests that they seem to confirm. */
 void script_slow_replies(struct trial *trial)
 {
     int old = move_settle(trial, ALL);
@@ -190,7 +198,8 @@ void script_slow_replies(struct trial *trial)
     clients_await_answer(trial, get);
 }
 
-/* A follower confirms indexes at which the same leader has other entries two terms later. */
+/* Keeps a follower's reply, and delivers it when the same replica leads again two terms later. The reply
+ * confirms indexes at which that leader now has other entries. */
 void script_late_replies(struct trial *trial)
 {
     int old = move_settle(trial, ALL), follower = move_follower(trial, 1);
@@ -218,8 +227,9 @@ void script_late_replies(struct trial *trial)
     clients_await_answer(trial, put);
 }
 
-/* The first leader is S1 of the figure, and the rival is S5. If S1 sends an entry of its new term together
- * with the old one, the voters refuse the rival, as in part (e). */
+/* Stages figure 8 of the Raft paper, in which an entry of an old term reaches a majority and is overwritten
+ * all the same. The first leader is S1 of the figure, and the rival is S5. If S1 sends an entry of its new
+ * term together with the old one, the voters refuse the rival, as in part (e). */
 void script_figure_8(struct trial *trial)
 {
     int old = move_settle(trial, ALL), rival = move_follower(trial, 1);
@@ -232,7 +242,7 @@ void script_figure_8(struct trial *trial)
         return;
     trial_pause(trial, 0);
     trial_kill(trial, witness);
-    if (trial->traffic.has_names) /* otherwise, a put has shown that it leads */
+    if (trial->traffic.has_names) /* otherwise, a put has already shown that the rival leads */
         move_strand(trial, rival, 2, 1);
     campaign_introduce(trial, old, voters);
     if (!campaign_run(trial, &(struct campaign){old, voters, GOAL_SPREAD, .put = put}))
@@ -256,12 +266,13 @@ void script_backlog(struct trial *trial)
     unsigned spare = ALL & ~ONLY(behind) & ~ONLY(trial->leader);
     while (COUNT_OF(spare) > REPLICAS - MAJORITY)
         spare &= spare - 1;
-    trial_kill(trial, spare); /* the next commit needs the one that is behind */
+    trial_kill(trial, spare); /* the next commit needs the follower that is behind */
     trial_connect(trial, ALL);
     clients_require_repair(trial, 2, ALL);
 }
 
-/* Makes sure that the lab takes no snapshot with the next few entries. That would store them, too. */
+/* Commits puts until a lab is just past a snapshot, so that it takes none with the next few entries. A
+ * snapshot would store those entries, too. Does nothing if the program is not a lab. */
 static void pass_snapshot(struct trial *trial)
 {
     for (int i = 0; i < LAB_SNAPSHOT_ENTRIES && trial->settings->is_lab && !trial_is_over(trial); i++)
@@ -269,7 +280,9 @@ static void pass_snapshot(struct trial *trial)
             clients_require(trial, PUT, 2, ALL);
 }
 
-/* Of the three replicas that start first, only the witness has got the put. */
+/* Commits a put on three replicas, kills all five, and restarts first a majority in which only one replica,
+ * the witness, has got the put. Then reads all keys. The witness is the old leader if `is_leader`, and
+ * otherwise a follower. */
 static void restart_with_witness(struct trial *trial, bool is_leader)
 {
     move_settle(trial, ALL);
@@ -303,8 +316,9 @@ static void await_followers(struct trial *trial)
     TRIAL_AWAIT(trial, !contract_lagging(trial, index), trial_timer_ms(trial));
 }
 
-/* Two followers need a snapshot that their leader has loaded at a restart. They restart with it at once, and
- * later get an older one. False if an election has made that harmless. */
+/* Tests a lab's snapshots across restarts. Two followers need a snapshot that their leader has loaded at a
+ * restart. They restart with it at once, and later get an older snapshot. Returns false if an election has
+ * made the late snapshot harmless. */
 static bool restart_with_snapshots(struct trial *trial)
 {
     move_settle(trial, ALL);

@@ -1,4 +1,4 @@
-/* Scenarios about elections. */
+/* The scripts of the scenarios that test elections. */
 #include "check/moves.h"
 #include "check/scripts.h"
 
@@ -9,7 +9,8 @@ static uint64_t term_of(const struct trial *trial, int replica)
     return network_replica(trial->network, replica).term;
 }
 
-/* Roles are guesses and convict nobody, but this one is reason enough for another attempt. */
+/* Marks the scenario as not tested if two replicas seemed to lead in one term. Roles are guessed, so this
+ * does not fail the program, but it is reason enough for another attempt. */
 static void expect_single_leaders(struct trial *trial)
 {
     int leaders[2];
@@ -17,7 +18,8 @@ static void expect_single_leaders(struct trial *trial)
                  "two replicas seemed to lead in one term");
 }
 
-/* As in the lab's tests, no majority exists for a while, so the first election of each replica fails. */
+/* Isolates every replica until each has requested votes, and then heals the network. As in the lab's own
+ * tests, the first election of each replica therefore fails. */
 static void split_votes(struct trial *trial)
 {
     trial_connect(trial, ONLY(0), ONLY(1), ONLY(2), ONLY(3), ONLY(4));
@@ -61,7 +63,8 @@ void script_longer_log(struct trial *trial)
     move_challenge(trial, old, voters);
 }
 
-/* A leader of the pair has the higher term, and overwrites what the others have committed. */
+/* Cuts off a candidate with one voter, and duplicates their messages. If the candidate counts the repeated
+ * vote and leads, it has the higher term, and overwrites what the others have committed. */
 void script_duplicate_votes(struct trial *trial)
 {
     move_settle(trial, ALL);
@@ -83,7 +86,8 @@ void script_duplicate_votes(struct trial *trial)
     clients_send(trial, GET, 1, candidate, CHANCE_MS);
 }
 
-/* True if the requests seem to be for the same term. */
+/* Cuts off the followers `one` and `other`, and keeps their vote requests. Returns true if the requests seem
+ * to be for the same term. */
 static bool keep_rival_requests(struct trial *trial, int one, int other, unsigned voters)
 {
     const struct sender *senders = trial->traffic.senders;
@@ -93,6 +97,8 @@ static bool keep_rival_requests(struct trial *trial, int one, int other, unsigne
                                : senders[one].broadcasts - senders[other].broadcasts == lead;
 }
 
+/* Commits a put at one of the two candidates in `pair`, and sends a get to the other one. If both lead, the
+ * get misses the put. */
 static void write_and_read_at_rivals(struct trial *trial, unsigned pair)
 {
     bool has_winner = clients_try(trial, PUT, 1, pair, trial_patience_ms(2 * CHANCE_MS + trial->election_ms));
@@ -101,7 +107,9 @@ static void write_and_read_at_rivals(struct trial *trial, unsigned pair)
     expect_single_leaders(trial);
 }
 
-/* Only the reply gets through. What also goes to the voter is a heartbeat, and would depose the rival. */
+/* Delivers the rival's kept vote request to the winner of the election, and only the reply back to the rival.
+ * A message that also goes to `voter` is a heartbeat, which would depose the rival, so it is not
+ * delivered. */
 static void ask_winner(struct trial *trial, int winner, int rival, unsigned voter)
 {
     traffic_capture(trial, ONLY(winner), CAPTURE_ELECTION);
@@ -113,9 +121,9 @@ static void ask_winner(struct trial *trial, int winner, int rival, unsigned vote
         move_deliver_late(trial, ONLY(winner), ONLY(rival), "the reply");
 }
 
-/* Two followers with complete logs request votes for the same term. The old leader votes for the second, so
- * one wrong vote elects both. A caller may take only the first reply, so each chance has a voter of its own:
- * before the winner's heartbeat, after it, and the winner itself. */
+/* Lets two followers with complete logs request votes for the same term. The old leader votes for the second,
+ * so one wrong vote elects both. A candidate may take only the first reply of a voter, so each chance of a
+ * wrong vote has a voter of its own: before the winner's heartbeat, after it, and the winner itself. */
 void script_two_candidates(struct trial *trial)
 {
     int old = move_settle(trial, ALL), one = move_follower(trial, 1), other = move_follower(trial, 2);
@@ -138,12 +146,13 @@ void script_two_candidates(struct trial *trial)
     campaign_await_replies(trial, voters, one, SETTLE_MS / 4); /* threads may reorder what arrives at once */
     traffic_mark(trial);
     move_deliver_late(trial, ONLY(other), voters, "a vote request");
-    campaign_await_replies(trial, voters, other, SETTLE_MS / 4); /* before a put makes their logs longer */
+    campaign_await_replies(trial, voters, other, SETTLE_MS / 4); /* before a put makes the logs longer */
     ask_winner(trial, one, other, ONLY(FIRST_OF(voters)));
     write_and_read_at_rivals(trial, pair);
 }
 
-/* One candidate gets a single vote, and asks its rival, which the other two replicas then elect. */
+/* Lets a candidate that has one other vote ask its rival for a vote, while the remaining two replicas elect
+ * that rival. If the rival forgets that it has voted for itself, both candidates lead. */
 void script_own_vote(struct trial *trial)
 {
     move_settle(trial, ALL);
@@ -163,8 +172,9 @@ void script_own_vote(struct trial *trial)
     write_and_read_at_rivals(trial, pair);
 }
 
-/* The votes were right when they were given. When they arrive, the candidate lacks a committed put. One of
- * them also arrives in time, and must not be added to the vote that a stale replica gives in a later term. */
+/* Holds back the votes for a candidate, and delivers them in a later term, when the candidate lacks a
+ * committed put. The votes were right when they were given. One of them also arrives in time, and must not be
+ * added to the vote that a stale replica gives in the later term. */
 void script_late_votes(struct trial *trial)
 {
     move_settle(trial, ALL);
@@ -197,7 +207,7 @@ void script_late_votes(struct trial *trial)
             break;
         is_ahead =
             term_of(trial, candidate) ? term_of(trial, candidate) > term_of(trial, trial->leader) : i > 1;
-        is_ahead |= trial->traffic.has_pre_votes; /* its term stays */
+        is_ahead |= trial->traffic.has_pre_votes; /* pre-votes do not raise the candidate's term */
     }
     trial_expect(trial, is_ahead, "the candidate did not reach a later term");
     move_deliver_late(trial, voters, ONLY(candidate), "a vote");
@@ -207,8 +217,10 @@ void script_late_votes(struct trial *trial)
     clients_try(trial, GET, 1, ONLY(candidate), trial_patience_ms(CHANCE_MS));
 }
 
-/* The second candidate is paused during the first election, so it asks for the same term. Voters that wait
- * for its request may time out, and so may the candidate if they start slowly, so attempts take turns. */
+/* Restarts the voters between the requests of two candidates, to see whether they have stored their votes.
+ * The second candidate is paused during the first election, so it asks for the same term. Voters that wait
+ * for its request may time out, and so may the candidate if the voters start slowly. So attempts alternate
+ * between starting the voters before and after that request. */
 void script_restarted_voters(struct trial *trial)
 {
     int old = move_settle(trial, ALL), one = move_follower(trial, 1), other = move_follower(trial, 2);
@@ -234,7 +246,7 @@ void script_restarted_voters(struct trial *trial)
         clients_try(trial, GET, 1, ONLY(one), trial_patience_ms(CHANCE_MS));
     }
     expect_single_leaders(trial);
-    if (trial->traffic.has_pre_votes) /* they raise no term, and show none */
+    if (trial->traffic.has_pre_votes) /* pre-votes raise no term, and show none */
         return;
     trial_expect(trial, !second.was_overtaken, "another election began before the voters answered");
     trial_expect(trial, first.term == second.term, "the candidates were in different terms");

@@ -24,7 +24,9 @@ static int64_t count_sent(const struct trial *trial)
     return count;
 }
 
-/* Most programs end with their input, and then write what they have buffered. */
+/* Closes the standard input of the first replica, and returns true if messages arrive only then. Most
+ * programs exit at the end of their input, and then write what they have buffered. `was_mute` says that no
+ * replica had sent its hello. */
 static bool has_unflushed_output(struct trial *trial, bool was_mute)
 {
     int64_t before = count_sent(trial), until_ms = hive_clock_monotonic_ms() + trial_patience_ms(EXIT_MS);
@@ -35,7 +37,8 @@ static bool has_unflushed_output(struct trial *trial, bool was_mute)
     return count_sent(trial) > before && !was_only_slow;
 }
 
-/* Text that is no JSON is usually harmless. If such requests have worked before, the rest is a hint. */
+/* Makes a replica's invalid JSON message the reason of a stall. Text that is not JSON is usually harmless,
+ * and is not blamed. Nothing is blamed if requests of the required type have succeeded before. */
 static void blame_invalid_message(struct verdict *verdict, const struct trial *trial)
 {
     bool has_worked = false;
@@ -48,6 +51,8 @@ static void blame_invalid_message(struct verdict *verdict, const struct trial *t
     }
 }
 
+/* Explains a failure in which no request was served: blames unflushed output, or adds a hint about the
+ * protocol if no replica has sent its hello. */
 static void explain_silence(struct verdict *verdict, struct trial *trial)
 {
     const struct protocol *protocol = trial->settings->protocol;
@@ -86,6 +91,8 @@ void slips_find(struct verdict *verdict, struct trial *trial)
         explain_silence(verdict, trial);
 }
 
+/* Starts the program in `directory` with the named protocol. Returns true if it sends its hello and, with
+ * `must_serve`, acknowledges a put. */
 static bool works_with(struct trial_settings settings, const char *protocol, bool must_serve,
                        const char *directory)
 {
@@ -133,7 +140,7 @@ void slips_try_options(struct verdict *verdict, const struct trial_settings *set
     }
 }
 
-/* The option that the word is, as "--name", "--name=value" or "-n"; or NULL. */
+/* Returns the entry of the table `option` that `word` names as "--name", "--name=value" or "-n", or NULL. */
 static const struct hive_option *option_of(const char *word, const struct hive_option *option)
 {
     for (; option->name && *word == '-'; option++) {

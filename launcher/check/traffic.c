@@ -1,4 +1,5 @@
-/* Names of messages are used if they are recognized. Who sends what to whom works for all programs. */
+/* The names of messages are used if they are recognized. Otherwise, the pattern of senders and receivers is
+ * used, which works for all programs. */
 #include "check/traffic.h"
 
 #include <stdio.h>
@@ -8,7 +9,7 @@
 #include "check/values.h"
 #include "hive/splitmix.h"
 
-/* For each link. Without a limit, replicas that answer every message would multiply the copies. */
+/* The limit for each link. Without it, replicas that answer every message would multiply the copies. */
 #define COPIES_PER_TICK 4
 #define REPAIR_VISITS   4
 
@@ -42,7 +43,9 @@ static void on_repeated_value(void *context, uint64_t number)
         trace->may_be_repeated = true;
 }
 
-/* A message of unknown kind can forward any put that was open when it was sent, in any encoding. */
+/* Delivers a duplicate of a message, and marks the puts that may take effect twice because of it. A message
+ * of unknown kind can forward, in any encoding, any put that was open at the position `order` of the
+ * history. */
 static void repeat(struct trial *trial, const struct transit *transit, uint64_t order, bool is_of_leader)
 {
     bool is_append = trial->traffic.has_names ? clue_is_append(&transit->clue) : is_of_leader;
@@ -60,11 +63,12 @@ static void repeat(struct trial *trial, const struct transit *transit, uint64_t 
 
 bool traffic_may_have_repeated(const struct trace *trace)
 {
-    /* What looked like an append may have been a forward, unless its sender has replicated the put. */
+    /* What looked like an append may have been a forwarded put, unless its sender has replicated the put. */
     unsigned spreader = trace->spreader == REPLICA_NONE ? 0 : ONLY(trace->spreader);
     return trace->may_be_repeated || trace->repeated_appends & ~spreader;
 }
 
+/* Delivers a captured message, if there is one. It counts as a duplicate unless the original was lost. */
 static void repeat_captured(struct trial *trial, int from, int to, struct captured *captured)
 {
     const struct transit transit = {from, to, captured->clue, captured->data.data, captured->data.size};
@@ -91,6 +95,7 @@ static bool is_wanted(const struct sender *sender, const struct transit *transit
     }
 }
 
+/* Duplicates a message if its sender's messages are being duplicated, and captures it if that is wanted. */
 static void copy(struct trial *trial, const struct transit *transit, bool is_lost)
 {
     struct sender *sender = &trial->traffic.senders[transit->from];
@@ -160,6 +165,7 @@ void traffic_deliver(struct trial *trial, unsigned senders, unsigned receivers)
 
 /* ---- observations ---- */
 
+/* Updates the trace of the put `number`, whose value was found in the message of the sighting `context`. */
 static void on_value(void *context, uint64_t number)
 {
     struct sighting *sighting = context;
@@ -243,6 +249,8 @@ static void visit(struct repair *repair, uint8_t *visits, uint64_t place)
     }
 }
 
+/* Counts a step of a log repair if the message begins at an earlier index than the last append on its link,
+ * or with another old put. `oldest_put` is the oldest put in the message, or 0. */
 static void follow_repair(struct traffic *traffic, const struct transit *transit, uint64_t oldest_put)
 {
     struct repair *repair = &traffic->repair;
@@ -284,7 +292,9 @@ void traffic_on_sent(void *context, const struct transit *transit, bool is_lost)
     receiver->partner = transit->from;
 }
 
-/* A commit follows replies from several replicas, while a follower receives from only one. */
+/* Returns the one of `replicas` that seems to have led the last commit, or REPLICA_NONE. That is the replica
+ * whose incoming messages last changed their sender: a commit follows replies from several replicas, while a
+ * follower receives from only one. */
 static int find_hub(const struct trial *trial, unsigned replicas)
 {
     int hub = REPLICA_NONE;

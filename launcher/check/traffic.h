@@ -1,5 +1,6 @@
-/* What the relay sees of the messages in a trial, and the copies that it makes. This directs the scenarios
- * and shows whether their situations arose. It can excuse a program, but never convicts one. */
+/* Observes the messages between the replicas of a trial, and captures, duplicates and delivers copies of
+ * them. The observations steer the scenarios, and show whether their situations arose. They rest on guesses,
+ * so they can excuse a program, but never make it fail. The overview of the check is in check.c. */
 #ifndef CHECK_TRAFFIC_H
 #define CHECK_TRAFFIC_H
 
@@ -14,28 +15,29 @@
 
 struct trial;
 
-/* The way of one put. */
+/* The way of one put between the replicas. */
 struct trace {
-    /* By sender: to whom it has sent the put, and who got it before its "ok". */
+    /* For each sender: the replicas to which it has sent the put, and those that got the put before its
+     * "ok". */
     unsigned sent[REPLICAS], got[REPLICAS];
-    /* By sender: when it first sent the put, and when the put first got through. */
+    /* For each sender: when it first sent the put, and when the put first got through. */
     int64_t sent_us[REPLICAS], got_us[REPLICAS];
-    /* The last replica that has brought it to a majority; or REPLICA_NONE. */
+    /* The last replica that has sent the put to a majority, or REPLICA_NONE. */
     int spreader;
-    /* Replicas whose appends with the put were repeated. */
+    /* The replicas whose appends with the put were duplicated. */
     unsigned repeated_appends;
-    /* Another message was repeated that may have forwarded it. */
+    /* A message of another kind was duplicated, and it may have forwarded the put. */
     bool may_be_repeated;
 };
 
 struct captured {
     struct hive_buffer data;
     struct clue clue;
-    /* Its place in the order of the history. */
+    /* The position in the order of the history at which the message was sent. */
     uint64_t order;
-    /* Its sender led. */
+    /* The sender was the presumed leader. */
     bool is_of_leader;
-    /* It has not arrived yet, so delivering it repeats nothing. */
+    /* The message has not arrived yet, so delivering it duplicates nothing. */
     bool is_lost;
 };
 
@@ -50,14 +52,16 @@ enum capture {
 };
 
 struct sender {
-    /* A broadcast ends once it has sent to all others. Messages count even if they are lost. */
+    /* The counts of the replica's appends, broadcasts and duplicated messages. A broadcast is complete once
+     * the replica has sent to all others. Messages count even if they are lost. */
     int64_t appends, broadcasts, copies;
     unsigned addressed;
-    /* To whom it has sent anything since traffic_mark. */
+    /* The replicas to which this one has sent anything since traffic_mark. */
     unsigned answered;
-    /* The last term in which it requested votes; 0: unknown. */
+    /* The last term in which the replica requested votes, or 0 if that is unknown. */
     uint64_t candidate_term;
-    /* The replica that it last got a message from, and when that changed, as a count of all messages. */
+    /* The sender of the last message that this replica got. `partner_changed` is the count of all messages
+     * when that sender last changed. */
     int partner;
     int64_t partner_changed;
     enum capture capture;
@@ -65,25 +69,27 @@ struct sender {
     int copies_left[REPLICAS];
 };
 
-/* Messages that got through. */
+/* The counts of the messages that got through, by their kind. */
 struct tally {
     int64_t vote_requests, votes, refused_votes, appends, accepted, rejected, others, requests, replies;
-    /* By sender and receiver: the last append. */
+    /* The last append, by sender and receiver. */
     struct clue last_appends[REPLICAS][REPLICAS];
-    /* Two lines with the last rejection and the append that its sender got before it; or empty. */
+    /* Two lines: the append before the last rejection, and that rejection. Empty if there was none. */
     char rejection[2 * (CLUE_TYPE_BYTES + CLUE_NUMBERS_BYTES + sizeof "r1>r2 ")];
 };
 
 #define REPAIR_PLACES 4096
 
-/* Signs that a leader gets on with the log of a follower: its appends begin further back, or with another of
- * the puts. Only what is older than the wait counts, since its own requests make the logs longer. */
+/* Signs that a leader advances in the repair of a follower's log: its appends begin further back, or with
+ * another put. Only entries that are older than the current wait count, since the requests of the wait make
+ * the logs longer. */
 struct repair {
     uint64_t last_old_put, last_old_index;
     int64_t steps;
     /* By sender and receiver: where the last append began, by its index and by its oldest put. */
     uint64_t indexes[REPLICAS][REPLICAS], puts[REPLICAS][REPLICAS];
-    /* By receiver and place. An election may restart a repair, but one that goes in circles must run out. */
+    /* How often an append began at each index or put, by receiver. An election may restart a repair, but a
+     * repair that goes in circles must run out of visits. */
     uint8_t index_visits[REPLICAS][REPAIR_PLACES], put_visits[REPLICAS][REPAIR_PLACES];
 };
 
@@ -92,40 +98,46 @@ struct traffic {
     int64_t messages;
     struct tally tally;
     struct repair repair;
-    /* The highest at which an append began; 0: the messages do not show prevLogIndex. */
+    /* The highest index at which an append began, or 0 if the messages do not show prevLogIndex. */
     uint64_t last_index;
     /* What the messages of this program reveal: appends, their terms, pre-votes, and the values of puts. */
     bool has_names, has_terms, has_pre_votes, has_values;
     /* The replicas that have broadcast since the last acknowledged put. */
     unsigned broadcasters;
-    /* Messages of these replicas arrive several times. */
+    /* The replicas whose messages arrive several times. */
     unsigned duplicating;
     bool has_duplicated;
-    /* Not 0: a link is cut once it has carried this put. */
+    /* If not 0, the number of a put: each link is cut once it has carried this put. */
     uint64_t last_put;
 };
 
-/* For network_config; the context is the trial. */
+/* Observes a message between replicas, and captures or duplicates it if the scenario has asked for that. This
+ * is the `sent` callback of network_config, and `context` is the trial. */
 void traffic_on_sent(void *context, const struct transit *transit, bool is_lost);
+/* Renews the number of duplicates that each link may carry. The trial calls it at each tick. */
 void traffic_tick(struct traffic *traffic);
 void traffic_finish(struct traffic *traffic);
 
-/* Who has committed the put that was just acknowledged; REPLICA_NONE if no message shows it. */
+/* Returns the replica that has committed the put that was just acknowledged, or REPLICA_NONE if no message
+ * shows it. Also clears `broadcasters`. */
 int traffic_take_commit(struct trial *trial, uint64_t put);
-/* The relay may have made the put take effect twice. */
+/* Returns true if a duplicated message may have made the traced put take effect twice. */
 bool traffic_may_have_repeated(const struct trace *trace);
 
+/* Forgets to whom the replicas have sent so far, so that traffic_answered reports only later messages. */
 void traffic_mark(struct trial *trial);
-/* The replicas that have sent something to `to` since the mark. */
+/* Returns the set of replicas that have sent a message to `to` since traffic_mark. */
 unsigned traffic_answered(const struct trial *trial, int to);
 
-/* Forgets the captured messages of these replicas, and captures new ones. */
+/* Drops the captured messages of `replicas`, and begins to capture one message on each of their links, as
+ * `capture` selects. */
 void traffic_capture(struct trial *trial, unsigned replicas, enum capture capture);
-/* True if a message was captured from each of `replicas` to each other of `receivers`. */
+/* Returns true if a message was captured from each of `replicas` to each of `receivers` other than itself. */
 bool traffic_has_captured(const struct trial *trial, unsigned replicas, unsigned receivers);
-/* Ends the capture. Its messages replace those that were kept of these replicas. */
+/* Stops capturing the messages of `replicas`, and keeps the captured ones for traffic_deliver. They replace
+ * the messages that were kept of these replicas before. */
 void traffic_keep(struct trial *trial, unsigned replicas);
-/* Delivers the kept messages of `senders` to `receivers`, whatever the links are. */
+/* Delivers the kept messages of `senders` to `receivers`, even if the links are cut. */
 void traffic_deliver(struct trial *trial, unsigned senders, unsigned receivers);
 
 #endif

@@ -13,11 +13,11 @@
 #include "hive/random.h"
 
 #define TICK_MS        25
-#define BUSY_LOAD      3 /* of each processor, for which the timeout is added once more */
+#define BUSY_LOAD      3 /* each such load per processor adds the length of a wait once more */
 #define PATIENCE_MAX   4
 #define LIMIT_TIMEOUTS 30 /* enough to repair a backlog with one entry for each heartbeat */
 #define LIMIT_MIN_MS   60000
-#define SUSPENDED_MS   1000 /* a turn takes longer only if the check was stopped */
+#define SUSPENDED_MS   1000 /* a turn takes longer only if the check was suspended */
 
 struct trial_names trial_names(unsigned replicas)
 {
@@ -308,14 +308,16 @@ void trial_pause(struct trial *trial, unsigned replicas)
 
 /* ---- beginning and end ---- */
 
-/* Ids follow the clock, so they also rise from one check to the next: a program may remember the highest id
- * of each client. */
+/* The ids and the series of values that the trials of this process have used. Ids follow the clock, so they
+ * also rise from one check to the next: a program may remember the highest id of each client. */
 static struct {
     pthread_mutex_t lock;
     int64_t last_id;
     uint64_t series;
 } used = {.lock = PTHREAD_MUTEX_INITIALIZER};
 
+/* Chooses the bases of the trial's request ids and values, so that they differ from those of earlier
+ * trials. */
 static void choose_numbers(struct trial *trial)
 {
     int64_t by_clock = ID_MIN + hive_clock_unix_ms() % ID_MIN;

@@ -9,7 +9,7 @@
 
 #define VALUE_DIGITS 9
 #define VALUE_MIN    UINT64_C(700000000)
-#define ENCODINGS    2 /* inside each other: of a command, and of the whole message */
+#define ENCODINGS    2 /* nested layers of base64: around a command, and around the whole message */
 
 struct search {
     uint64_t base;
@@ -22,7 +22,8 @@ uint64_t value_base(uint64_t series)
     return VALUE_MIN + series % VALUE_SERIES * VALUE_COUNT;
 }
 
-/* Of the VALUE_DIGITS characters; 0 if they are not one of the `count` values after `base`. */
+/* Reads VALUE_DIGITS characters of `text` as a number, and returns its distance from `base`. Returns 0 if
+ * they are not all digits, or if the number is not strictly between `base` and `base + count`. */
 static uint64_t number_at(const char *text, uint64_t base, uint64_t count)
 {
     uint64_t value = 0;
@@ -46,7 +47,8 @@ bool value_is_foreign(uint64_t base, const char *text)
            number_at(text, VALUE_MIN, (uint64_t)VALUE_SERIES * VALUE_COUNT);
 }
 
-/* In text, a value is no part of a longer number. In decoded bytes, it may follow its key directly. */
+/* Reports each value of a put that `data` has as digits. If `is_text`, digits within a longer number do not
+ * count. In decoded bytes they do, because a value may follow its key directly. */
 static void find_digits(const struct search *search, const char *data, size_t bytes, bool is_text)
 {
     for (size_t at = 0, end = VALUE_DIGITS; end <= bytes; at++, end++) {
@@ -73,7 +75,7 @@ static int base64_digit(char letter)
     return letter == '/' || letter == '_' ? 63 : -1;
 }
 
-/* Decodes each word in place, and returns the new size. */
+/* Decodes each run of base64 characters in `data` in place, and returns the new size. */
 static size_t decode_words(char *data, size_t bytes)
 {
     size_t size = 0;

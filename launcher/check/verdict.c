@@ -17,7 +17,9 @@ static bool lacked_majority(const struct trial *trial, uint64_t number)
     return COUNT_OF(trial->requests[number].reach) < MAJORITY;
 }
 
-/* Takes `reason`. False if an earlier failure is kept, since this one may follow from it. */
+/* Sets the verdict to "broken" at `at_us`, with the rule, the reason and the operations `numbers` that show
+ * it. Returns false instead if the verdict has an earlier violation, from which this one may follow. Takes
+ * ownership of `reason`. */
 static bool accuse(struct verdict *verdict, const struct trial *trial, const uint64_t *numbers, size_t count,
                    const struct rule *rule, char *reason, int64_t at_us)
 {
@@ -44,7 +46,8 @@ static bool accuse(struct verdict *verdict, const struct trial *trial, const uin
     return true;
 }
 
-/* A put that the relay may have repeated can take effect twice, so reads of its value prove nothing. */
+/* Sets the outcome of a get to unknown if it read a put that the relay may have duplicated. Such a put can
+ * take effect twice, so reads of its value prove nothing. */
 static void excuse_repeats(struct trial *trial)
 {
     for (uint64_t number = 1; number <= trial->history.count; number++) {
@@ -55,7 +58,8 @@ static void excuse_repeats(struct trial *trial)
     }
 }
 
-/* Values are unique, so only one cas can replace a value, and a value that is read later was there before. */
+/* Sets the verdict to "broken" if the result of the cas `number` contradicts the history. Values are unique,
+ * so only one cas can replace a value, and a value that is read after a failed cas was there during it. */
 static void check_cas(struct verdict *verdict, const struct trial *trial, uint64_t number)
 {
     const struct trial_request *request = &trial->requests[number];
@@ -82,6 +86,8 @@ static void check_cas(struct verdict *verdict, const struct trial *trial, uint64
     }
 }
 
+/* Sets the verdict to "broken" if a put was acknowledged without a majority, or a cas had a wrong result.
+ * Also marks the refused operations in the history. */
 static void check_puts(struct verdict *verdict, struct trial *trial)
 {
     for (uint64_t number = 1; number <= trial->history.count; number++) {
@@ -102,13 +108,15 @@ static void check_puts(struct verdict *verdict, struct trial *trial)
     }
 }
 
-/* Returns the rule that the scenario was made for. A lab has no code for reads, so it gets NULL for that. */
+/* Returns the rule that the scenario was made to test. Returns NULL instead if that is the rule for reads and
+ * the program is a lab, which has no code for reads. */
 static const struct rule *rule_under_test(const struct verdict *verdict, const struct trial *trial)
 {
     const struct rule *rule = verdict->scenario->rule;
     return trial->settings->is_lab && rule == &rule_of_reads ? NULL : rule;
 }
 
+/* Sets the verdict to "broken" if the history of `key` is not linearizable. */
 static void check_key(struct verdict *verdict, const struct trial *trial, unsigned key)
 {
     struct contradiction found = contradiction_find(&trial->history, key);
@@ -116,7 +124,7 @@ static void check_key(struct verdict *verdict, const struct trial *trial, unsign
         return;
     const struct hive_history_op *read = &trial->history.ops[found.read];
     const struct rule *rule = NULL;
-    if (lacked_majority(trial, found.read)) /* the lab's gets are entries */
+    if (lacked_majority(trial, found.read)) /* a lab's gets are entries of the log */
         rule = trial->settings->is_lab ? &rule_of_commits : &rule_of_reads;
     const char *what = read->seen ? "a value that had been overwritten" : "no value for a key that had one";
     if (found.kind == CONTRADICTION_UNWRITTEN) {
@@ -149,7 +157,9 @@ void verdict_add_hint(struct verdict *verdict, char *text)
     free(text);
 }
 
-/* For a lab, it is a breach of the contract. */
+/* Returns a text that names two replicas whose messages show them as leaders of one term, or NULL if there
+ * are none. The caller frees it. For a lab, it returns NULL, because two leaders are a breach of the
+ * contract. */
 static char *describe_rivals(const struct trial *trial)
 {
     int leaders[2];
@@ -209,7 +219,8 @@ static void add_hints(struct verdict *verdict, const struct trial *trial)
         verdict_add_hint(verdict, hive_format("later, %s", trial->trouble));
 }
 
-/* Go prints the cause of a panic first. */
+/* Returns a copy of the last lines of a program's output, or NULL if it is empty. After a panic of Go,
+ * returns the first lines of the panic instead, because they name the cause. */
 static char *last_lines(const char *text)
 {
     const char *panic = strstr(text, "panic: "), *end = panic;
@@ -267,6 +278,8 @@ void verdict_blame_slip(struct verdict *verdict, const char *reason, const char 
     verdict->op_count = 0;
 }
 
+/* Adds what is special to a lab to a failure: how far the lab got if it has applied nothing, and the fields
+ * of its RPCs that are in lower case. */
 static void explain_lab(struct verdict *verdict, const struct trial *trial)
 {
     const struct contract *contract = &trial->contract;
@@ -303,7 +316,7 @@ void verdict_init(struct verdict *verdict, const struct scenario *scenario, stru
     check_puts(verdict, trial);
     for (unsigned key = 1; key <= MISSING_KEY; key++)
         check_key(verdict, trial, key);
-    if (!trial->settings->is_lab) /* its adapter makes none */
+    if (!trial->settings->is_lab) /* a lab's adapter makes no slips */
         slips_find(verdict, trial);
     if (!verdict_is_failure(verdict) && trial->missed) {
         verdict->kind = trial->is_inapplicable ? VERDICT_SKIPPED : VERDICT_NOT_TESTED;
@@ -314,7 +327,7 @@ void verdict_init(struct verdict *verdict, const struct scenario *scenario, stru
     if (verdict->kind == VERDICT_NO_PROGRESS && trial->culprit == REPLICA_NONE)
         verdict->seen = describe_tally(&trial->traffic.tally);
     for (size_t i = 1; i < trial->step_count && trial->steps[i].at_us <= verdict->at_us;
-         i++) /* 0 is the start */
+         i++) /* step 0 is the start */
         verdict->steps[verdict->step_count++] = trial->steps[i];
     add_hints(verdict, trial);
     if (trial->settings->is_lab)
@@ -332,7 +345,8 @@ bool verdict_is_failure(const struct verdict *verdict)
            verdict->kind == VERDICT_NO_PROGRESS;
 }
 
-/* The last line of its output, which usually names the error, or else its reason without the replica. */
+/* Returns a text by which crashes are compared: the last line of the replica's output, which usually names
+ * the error, or else the verdict's reason without the name of the replica. */
 static const char *crash_of(const struct verdict *verdict)
 {
     if (!verdict->output)
