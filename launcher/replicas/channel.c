@@ -1,4 +1,4 @@
-/* Polls the descriptor itself, because a stream of libuv cannot be read to its end at once. */
+/* A channel polls its descriptor itself, because a stream of libuv cannot be read to its end at once. */
 #include "replicas/channel.h"
 
 #include <errno.h>
@@ -19,7 +19,7 @@ struct channel {
     int file, separator;
     channel_take *take;
     void *context;
-    /* The beginning of a message; or what waits to be written. */
+    /* The incomplete message that is being read, or the bytes that wait to be written. */
     struct hive_buffer buffer;
     struct sockaddr_in peer;
     bool has_ended;
@@ -48,6 +48,8 @@ static bool read_datagram(struct channel *channel)
     return true;
 }
 
+/* Reads once from a pipe or stream socket, and passes each complete message to the callback. Returns false if
+ * there was nothing to read yet. */
 static bool read_stream(struct channel *channel)
 {
     struct hive_buffer *buffer = &channel->buffer;

@@ -1,5 +1,5 @@
-/* Paths that lead upwards do not work in a replica's directory, so they become absolute. So does an
- * interpreter's script, which may import by such paths. */
+/* Paths that begin with "../" do not work in a replica's directory, so they are made absolute. So is the path
+ * of an interpreter's script, which may import modules by such paths. */
 #include "replicas/command.h"
 
 #include <errno.h>
@@ -15,7 +15,8 @@ static char *absolute(const char *origin, const char *path)
     return *path == '/' ? hive_strdup(path) : hive_format("%s/%s", origin, path);
 }
 
-/* 0 if the file can be executed, or an errno. */
+/* Returns 0 if the file `name`, relative to `directory`, can be executed. Otherwise returns a positive
+ * errno. */
 static int check_file(const char *directory, const char *name)
 {
     struct stat facts;
@@ -41,7 +42,8 @@ static bool is_in_path(const char *name)
     return is_found;
 }
 
-/* A word without a dot may be a verb, as in "make run". */
+/* Returns true if `word` is a script file in `origin` for the interpreter `program`, which is found in PATH.
+ * A word without a dot does not count, because it may be a verb, as in "make run". */
 static bool is_script(const char *program, const char *word, const char *origin)
 {
     return !strchr(program, '/') && is_in_path(program) && strchr(word, '.') && is_file(origin, word);
@@ -65,7 +67,7 @@ static int add_program(const char *name, const char *origin, struct words *words
 int replica_command_parse(const char *line, const char *origin, struct words *words, struct hive_error *error)
 {
     struct hive_strings typed = {0};
-    if (is_file(origin, line)) /* its path may have spaces */
+    if (is_file(origin, line)) /* the program's path may have spaces */
         return add_program(line, origin, words, error);
     int result = words_split(line, &typed, error);
     if (!result && typed.count == 0)
@@ -93,7 +95,7 @@ int replica_command_split_folder(const char *line, const char *origin, struct wo
 {
     struct hive_strings typed = {0};
     int result = 0;
-    if (is_folder(origin, line)) /* its path may have spaces */
+    if (is_folder(origin, line)) /* the folder's path may have spaces */
         hive_strings_append(&typed, line, strlen(line));
     else if (is_file(origin, line) || words_split(line, &typed, NULL) || !typed.count ||
              !is_folder(origin, typed.items[0]))

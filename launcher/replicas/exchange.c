@@ -1,4 +1,5 @@
-/* A message is a byte with the number of its sender, from 1, then its JSON, and a NUL. */
+/* On the socket, a message is a byte with the number of its sender (from 1), then its JSON, and then a
+ * NUL. */
 #include "replicas/exchange.h"
 
 #include <errno.h>
@@ -20,6 +21,7 @@ static void take(void *context, const char *data, size_t bytes)
         network_take(exchange->network, *data - 1, exchange->self, data + 1, bytes - 1);
 }
 
+/* Returns true if the slot `*channel` is unused. A channel that has ended is closed first. */
 static bool is_free(struct channel **channel)
 {
     if (*channel && channel_has_ended(*channel))

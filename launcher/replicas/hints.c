@@ -1,4 +1,4 @@
-/* The patterns are those of published replicas. */
+/* The patterns for types and fields match the names that published implementations of Raft use. */
 #include "replicas/hints.h"
 
 #include <errno.h>
@@ -9,8 +9,8 @@
 
 #define NUMBER_MAX    (INT64_C(1) << 53)
 #define WRAPPER_DEPTH 3
-#define LEADER_ROUNDS 3    /* a candidate may have one for pre-votes, and one for votes */
-#define CATCH_UP_MS   1500 /* for which a leader may deal with only one follower */
+#define LEADER_ROUNDS 3    /* a candidate may have one round for pre-votes, and one for votes */
+#define CATCH_UP_MS   1500 /* how long a leader may deal with only one follower */
 #define PATTERNS(...) ((const char *const[]){__VA_ARGS__, NULL})
 
 static bool matches(const char *text, const char *const *patterns)
@@ -39,7 +39,7 @@ static enum hive_message_kind kind_of(const struct packet *packet, const struct 
     const cJSON *verdict = find_field(packet, PATTERNS("*granted", "success*", "accept*", "ok"));
     const char *type = clue->type;
     if (clue->is_request || matches(type, PATTERNS("read_ok", "write_ok", "cas_ok")))
-        return HIVE_MESSAGE_OTHER; /* on behalf of a client */
+        return HIVE_MESSAGE_OTHER; /* a request or reply that is passed on for a client */
     if (matches(type, PATTERNS("no*vote", "*no", "*nack", "*reject*", "*fail*", "*den[iy]*", "error")))
         return HIVE_MESSAGE_NO;
     if (cJSON_IsBool(verdict) || hive_json_has(packet->body, "in_reply_to") ||
@@ -57,7 +57,8 @@ static enum hive_message_kind kind_of(const struct packet *packet, const struct 
     return has_entries(packet) ? HIVE_MESSAGE_ENTRIES : HIVE_MESSAGE_HEARTBEAT;
 }
 
-/* Lists the fields of the message that are numbers. A field for which there is no room is left out whole. */
+/* Appends the numeric fields of the message to `text`, as " name=value". A field for which there is no room
+ * is left out whole. */
 static void list_numbers(const struct packet *packet, char text[CLUE_NUMBERS_BYTES])
 {
     for (const cJSON *field = packet->body->child; field; field = field->next) {
@@ -97,7 +98,8 @@ static bool is_raft_name(const char *text)
            matches(text, PATTERNS("*append*", "*heartbeat*", "*vote*"));
 }
 
-/* Looks for a message of Raft in `object`, as in {"type":"raft","msg":{"type":"vote"}} and {"Vote":{}}. */
+/* Searches `object` and its members for a wrapped message of Raft, as in
+ * {"type":"raft","msg":{"type":"vote"}} and {"Vote":{}}. Returns true and sets `*clue` if it finds one. */
 static bool unwrap(const struct packet *packet, const cJSON *object, int depth, int from, struct clue *clue)
 {
     struct packet inner = *packet;
@@ -105,7 +107,7 @@ static bool unwrap(const struct packet *packet, const cJSON *object, int depth, 
     if (!cJSON_IsObject(object) || depth > WRAPPER_DEPTH)
         return false;
     inner.body = object;
-    inner.type = object->prev == object ? object->string : NULL; /* an only child */
+    inner.type = object->prev == object ? object->string : NULL; /* the name of an only child is its type */
     cJSON_ArrayForEach(field, object)
         if (!is_raft_name(inner.type) && matches(field->string, PATTERNS("*type", "kind", "rpc", "method")))
             inner.type = cJSON_GetStringValue(field);
@@ -134,6 +136,8 @@ bool clue_is_append(const struct clue *clue)
     return clue->kind == HIVE_MESSAGE_HEARTBEAT || clue->kind == HIVE_MESSAGE_ENTRIES;
 }
 
+/* Sets the role, the leader and the term, except those that the replica reports in its status. A term of 0
+ * leaves the term unchanged. */
 static void guess(struct hints *hints, enum hive_raft_state role, int leader, uint64_t term)
 {
     if (!hints->has_role)
@@ -144,7 +148,9 @@ static void guess(struct hints *hints, enum hive_raft_state role, int leader, ui
         hints->term = term;
 }
 
-/* A request comes before any reply. */
+/* Records what a message shows about the program's names: that its appends are recognized, and the type of
+ * its vote requests. The first type that looks like a vote is the request, since it comes before any
+ * reply. */
 static void learn_names(struct hints *hints, const struct clue *clue)
 {
     hints->has_names |= clue_is_append(clue);
@@ -169,7 +175,8 @@ void hints_sent(struct hints *hints, struct clue *clue)
         guess(hints, HIVE_RAFT_FOLLOWER, REPLICA_NONE, clue->term);
 }
 
-/* Some followers never answer a heartbeat. */
+/* Guesses that the replica follows `from` if it has received an append of its current term or a later one.
+ * What the replica sends is not enough, because some followers never answer a heartbeat. */
 void hints_received(struct hints *hints, int from, const struct clue *clue)
 {
     learn_names(hints, clue);
@@ -199,7 +206,7 @@ void hints_take_leader(struct hints *hints, int leader)
 void hints_exchanged(struct hints *hints, int peer, bool is_sent, int count, int64_t now_ms)
 {
     struct pattern *pattern = &hints->pattern;
-    if (hints->has_names || peer == hints->self || count < 3) /* of two, each has one partner */
+    if (hints->has_names || peer == hints->self || count < 3) /* of two replicas, each has one partner */
         return;
     if (peer != pattern->partner) {
         pattern->partner = peer;
@@ -220,7 +227,9 @@ void hints_exchanged(struct hints *hints, int peer, bool is_sent, int count, int
     }
 }
 
-/* A log whose indexes begin with 0 has -1 for "none". */
+/* Reads the field `name` of a status into `*number`, which stays unchanged if the field is missing. Returns
+ * false and a message if the field is invalid. The value -1 becomes 0: a log whose indexes begin with 0 uses
+ * it for "none". */
 static bool read_number(const struct packet *packet, const char *name, uint64_t *number,
                         struct hive_error *error)
 {

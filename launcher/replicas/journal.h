@@ -1,4 +1,5 @@
-/* A log file of bounded size: once it is full, it becomes PATH.old. Lines that cannot be written are lost. */
+/* A journal is a log file of bounded size. Once it is full, it is renamed to PATH.old, and a new file begins.
+ * Lines that cannot be written are lost. */
 #ifndef REPLICAS_JOURNAL_H
 #define REPLICAS_JOURNAL_H
 
@@ -11,7 +12,7 @@
 #define JOURNAL_BYTES      ((size_t)2 * 1024 * 1024)
 #define JOURNAL_LINE_BYTES 4000
 
-/* Zeroed: not open. */
+/* A zeroed journal is not open. */
 struct journal {
     char *path;
     int file;
@@ -19,19 +20,21 @@ struct journal {
     struct hive_buffer pending;
     /* Times have microseconds, so that a reply is listed after its request. */
     bool is_precise;
-    /* Not 0: it is added to the time, and lines that have a time get this one, too. */
+    /* If not 0, this is added to the time of each line, and a line that begins with a time gets one, too. */
     int64_t shift_ms;
 };
 
-/* Owns `path` from now on. 0, or a negative errno and a message. */
+/* Opens the file at `path` for appending, and creates it if necessary. The journal owns `path` from now on.
+ * Returns 0, or a negative errno and a message. */
 int journal_open(struct journal *journal, char *path, struct hive_error *error);
 void journal_close(struct journal *journal);
 
-/* Adds a line, with the time unless it begins with one. `level`: enum hive_log_level, or -1. */
+/* Adds `text` to the journal as one line, after the current time unless it begins with a time. `level` is an
+ * enum hive_log_level, or -1 for none. The line may stay in memory until journal_flush. */
 void journal_add(struct journal *journal, int level, const char *text, size_t bytes);
 void journal_flush(struct journal *journal);
 
-/* Appends all lines that are kept. */
+/* Appends all lines that the journal still has, from the old file and the current one, to `lines`. */
 void journal_read(struct journal *journal, struct hive_buffer *lines);
 
 #endif

@@ -1,4 +1,4 @@
-/* The adapter is part of the launcher, so it needs no installation. */
+/* The source of the adapter is embedded in the launcher, so it needs no installation. */
 #include "replicas/lab.h"
 
 #include <errno.h>
@@ -13,7 +13,7 @@
 #include "hive/memory.h"
 #include "replicas/command.h"
 
-/* Names and contents in turn, each with a NUL, and then an empty name. */
+/* The adapter's files: names and contents in turn, each followed by a NUL, and then an empty name. */
 __asm__(".section .rodata\n"
         "lab_files:\n"
         ".irp name, build.sh, main.go, rpc.go, disk.go, contract.go, watchdog.go, "
@@ -55,7 +55,8 @@ static int compile(char *folder, const char *directory, char *program, struct hi
     return result;
 }
 
-/* The nodes of a cluster share the directory, so the program is linked only once. */
+/* Compiles the lab in `folder` while holding a lock on `directory`, and appends the program's path to
+ * `command`. The nodes of a cluster share that directory, so the program is linked only once. */
 static int compile_in_turn(char *folder, const char *directory, struct hive_buffer *command,
                            struct hive_error *error)
 {

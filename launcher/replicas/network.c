@@ -1,4 +1,24 @@
-/* The processes of a network. Their messages are in routing.c. */
+/* The files in this folder run a user's own implementation of Raft (see docs/your-raft.md). A replica is one
+ * copy of that program. Replicas are numbered from 0, and replica 0 is called r1. They have no connections to
+ * each other: each sends its messages to the launcher, which relays them. So the launcher can drop, delay and
+ * copy the messages of a program that knows nothing about faults.
+ *
+ * A network (network.h) is a set of replicas and the links between them. This file manages their processes.
+ *   - program.c runs a program below a guard process, in a directory of its own (workspace.c).
+ *   - channel.c carries its messages, protocol.c parses them, and routing.c relays them with faults.
+ *   - hints.c guesses roles and terms from the messages. observation.c and recording.c present these in
+ *     the documents that hivetop reads.
+ *   - lab.c builds a solution of MIT's Go lab into such a program.
+ *
+ * A network is used in two ways. `launcher check` runs all replicas of a network in one process. In a cluster
+ * (`launcher --replica`), each replica has a node process of its own (node.c), whose network starts only that
+ * replica. The nodes pass messages to each other (exchange.c), and serve HTTP like queens (routes.c).
+ *
+ * The program may have any bug, so three things must stay true. Its messages are passed on byte for byte. The
+ * memory and the logs that it can fill are bounded. None of its processes outlives the launcher.
+ *
+ * A replica is ready once it has sent its hello, which is the first message of its protocol. It may also send
+ * a status, which is a message that reports its role, term and indexes. */
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -44,7 +64,8 @@ static void close_channels(struct copy *copy)
     channel_close(&copy->output);
 }
 
-/* True if its guard has ended now. `options` are those of waitpid. */
+/* Collects the exit status of the copy's guard process, reads the rest of its output, and closes its
+ * channels. Returns false if there is no guard, or if it still runs. `options` are those of waitpid. */
 static bool reap(struct copy *copy, int options)
 {
     if (!copy->guard.pid || TEMP_FAILURE_RETRY(waitpid(copy->guard.pid, &copy->exit_status, options)) == 0)
@@ -166,7 +187,9 @@ static int open_logs(struct copy *copy, struct hive_error *error)
     return result;
 }
 
-/* `*stream` becomes the program's end. NULL and errno if it fails. */
+/* Creates a pipe to or from the program, and returns a channel for this process's end. The channel reads if
+ * `take` is given, and otherwise writes. Sets `*stream` to the program's end. Returns NULL and sets errno if
+ * it fails. */
 static struct channel *open_pipe(struct copy *copy, channel_take *take, int *stream)
 {
     int ends[2];
@@ -190,7 +213,8 @@ static bool connect_by_pipes(struct copy *copy, int streams[3])
     return true;
 }
 
-/* Adds PORT ID OTHER_ID… to the command. */
+/* Opens the UDP socket through which the copy sends and receives messages, and appends the arguments PORT ID
+ * OTHER_ID… to `command`. Returns false and sets errno if it fails. */
 static bool connect_by_socket(struct copy *copy, int streams[3], struct words *command)
 {
     const struct network_config *config = &copy->network->config;
@@ -284,7 +308,7 @@ void network_signal(struct network *network, int replica, int number)
     if (!copy->is_running)
         return;
     program_signal(copy->guard, number);
-    on_tick(&network->tick); /* this process may be stopped, too */
+    on_tick(&network->tick); /* flushes the logs, since this process may be stopped, too */
     if (number != SIGTERM)
         set_state(copy, number == SIGSTOP ? HIVE_NODE_PAUSED : HIVE_NODE_RUNNING);
 }

@@ -1,8 +1,7 @@
 /* Copies of a user's program, and the network between them: starts them, relays their messages with faults,
- * and sends them the requests of clients. Replica 0 is called r1. `launcher check` runs all replicas of a
- * network in one process; in a cluster, each has a process of its own (replicas/node.h).
+ * and sends them the requests of clients. The overview is in network.c.
  *
- * A network stays on one thread. Callbacks come from the loop, and may call everything but
+ * A network stays on one thread. Callbacks come from the event loop, and may call every function except
  * network_destroy. */
 #ifndef REPLICAS_NETWORK_H
 #define REPLICAS_NETWORK_H
@@ -17,14 +16,15 @@
 
 #define NETWORK_QUOTE_BYTES 200
 
-/* The faults in one direction; zeroed: none. Clients are never affected. */
+/* The faults of a link between two replicas, in one direction. A zeroed link has none. The messages of
+ * clients are never affected. */
 struct network_link {
-    /* Also drops the messages that are under way. */
+    /* The link drops all messages, also those that are under way. */
     bool is_cut;
     /* Each message takes `delay_ms` ± `jitter_ms`, so that it can overtake others. */
     int64_t delay_ms, jitter_ms;
     double loss_percent;
-    /* Drops all but what seems to be a request for a pre-vote. */
+    /* The link drops all messages except those that seem to be requests for pre-votes. */
     bool has_only_pre_votes;
 };
 
@@ -38,107 +38,126 @@ struct transit {
 
 struct network_config {
     const struct protocol *protocol;
-    /* A command line, and the directory in which it was typed; NULL: the current one. */
+    /* The program's command line, and the directory in which it was typed, or NULL for the current
+     * directory. */
     const char *command, *origin;
     int count;
-    /* Gets data/r1/, in which r1 runs, logs/r1.log with its output, and logs/r1.messages. */
+    /* The directory for the replicas' files. r1 runs in data/r1/, its output goes to logs/r1.log, and its
+     * messages are listed in logs/r1.messages. */
     const char *directory;
     uint64_t seed;
-    /* Of the replicas, for network_health; NULL: their names. */
+    /* The addresses of the replicas, for network_health. If it is NULL, their names are used. */
     char *const *addresses;
-    /* network_save_recording may be called. Times of day then begin at midnight, with network_create. */
+    /* The network is recorded for network_save_recording. Its time of day then begins at midnight, at the
+     * call of network_create. */
     bool is_recorded;
 
-    /* Each callback may be NULL. */
+    /* The first argument of the callbacks below. Each callback may be NULL. */
     void *context;
-    /* Every reply to a client, also a repeated one. */
+    /* Is called for every reply to a client, also for a repeated one. */
     void (*replied)(void *context, int from, const struct replica_reply *reply);
-    /* Every message to a replica, after its link has taken or dropped it. */
+    /* Is called for every message between replicas, after its link has taken or dropped it. */
     void (*sent)(void *context, const struct transit *transit, bool is_lost);
-    /* The body of every valid status, once network_replica has taken it. */
+    /* Is called with the body of every valid status message, once network_replica reflects it. */
     void (*reported)(void *context, int from, const cJSON *status);
-    /* A program has ended, but not by network_kill. `status` is that of waitpid. */
+    /* Is called when a program has ended, unless network_kill ended it. `status` is that of waitpid. */
     void (*exited)(void *context, int replica, int status);
-    /* Takes what is for a replica that was never started here, or for its client: see network_take. */
+    /* Is called with each message for a replica that was never started in this process, or for a client of
+     * that replica. The process of that replica passes the message to network_take. */
     void (*forward)(void *context, int to, const char *data, size_t bytes);
 };
 
 /* What is known about a replica. */
 struct network_replica {
-    /* It was started and has not ended; it has also said hello. */
+    /* Whether the replica was started and has not ended, and whether it has also sent its hello. */
     bool is_running, is_ready;
-    /* It has said hello, even if it has ended since. */
+    /* The replica has sent its hello, even if it has ended since. */
     bool was_ready;
-    /* Guessed from its messages, unless it sends its status. The term is 0 if it is unknown. */
+    /* The role, term and leader are guessed from the replica's messages, unless it sends its status. The term
+     * is 0 if it is unknown. */
     enum hive_raft_state role;
     uint64_t term;
     int leader;
-    /* From its status; or 0. */
+    /* The last applied index according to the replica's status, or 0. */
     uint64_t applied;
-    /* Messages to replicas; messages that were not valid; and messages for which there was no room. */
+    /* The counts of its messages to replicas, of its invalid messages, and of messages that were dropped for
+     * lack of room. */
     int64_t sent, invalid, overflowed;
-    /* What was wrong with the last invalid one, and its beginning; or empty. JSON goes before other text. */
+    /* What was wrong with the last invalid message, and the beginning of that message; or empty. Other text
+     * does not replace a message that looks like JSON. */
     const char *problem, *quote;
-    /* The beginning of its first message that was no JSON object; or empty. */
+    /* The beginning of the replica's first message that was not a JSON object, or empty. */
     const char *stray;
-    /* The end of its output. */
+    /* The last lines of the replica's output. */
     const char *output;
 };
 
 struct network;
 
-/* Starts no replica yet. What `config` points to must outlive the network. 0, or a negative errno and a
- * message if the command cannot be run. */
+/* Creates a network on `loop`, but starts no replica yet. What `config` points to must outlive the network.
+ * Returns 0, or a negative errno and a message if the command cannot be run. */
 int network_create(uv_loop_t *loop, const struct network_config *config, struct network **network,
                    struct hive_error *error);
 
 /* Kills all programs and waits for their end. The loop must run once more to free the memory. */
 void network_destroy(struct network *network);
 
-/* Starts a replica that does not run, with the files that it has left. 0, or a negative errno. */
+/* Starts a replica, which must not be running. It keeps the files of its earlier runs. Returns 0, or a
+ * negative errno and a message. */
 int network_start(struct network *network, int replica, struct hive_error *error);
 
-/* Nothing more is read from the replica, not even what it has sent already. */
+/* Kills the replica, if it runs. No further message of it is relayed, not even one that it has sent
+ * already. */
 void network_kill(struct network *network, int replica);
 
-/* Sends SIGSTOP, SIGCONT or SIGTERM to all its processes. */
+/* Sends the signal `number`, which is SIGSTOP, SIGCONT or SIGTERM, to all processes of the replica. */
 void network_signal(struct network *network, int replica, int number);
 
-/* Closes its standard input, if it gets messages there. */
+/* Closes the standard input of the replica, if the protocol sends messages there. */
 void network_close_input(struct network *network, int replica);
 
 void network_set_link(struct network *network, int from, int to, const struct network_link *link);
 
-/* Sends one message. False if it was not sent, for example because the replica is not ready. */
+/* Sends a client's request to the replica. Returns false if it was not sent, for example because the replica
+ * is not ready. */
 bool network_request(struct network *network, int replica, const struct replica_request *request);
 
-/* Delivers a copy of a message now, whatever the link is like, and even if `from` has ended. */
+/* Delivers a copy of a message from the replica `from` to the replica `to` now, regardless of the link's
+ * faults, and even if `from` has ended. */
 void network_inject(struct network *network, int from, int to, const char *data, size_t bytes);
 
-/* Takes what `forward` got in the process of `from`. */
+/* Delivers a message to the replica `to`, or to its client, that the `forward` callback got in the process of
+ * the replica `from`. */
 void network_take(struct network *network, int from, int to, const char *data, size_t bytes);
 
-/* Its texts are valid until the loop continues. */
+/* Returns what is known about the replica. The texts in the result are valid until the event loop
+ * continues. */
 struct network_replica network_replica(const struct network *network, int replica);
 
-/* The replica is known to follow `leader`, or to be it. */
+/* Records that the replica follows `leader`, or is that leader. This counts only if the names of the
+ * replica's messages do not show its role. */
 void network_take_leader(struct network *network, int replica, int leader);
 
-/* A term in which two replicas seemed to lead, and these two; 0: there was none. Only a hint. */
+/* Returns a term in which two replicas seemed to lead, and writes these two to `leaders`. Returns 0 if there
+ * was no such term. Roles may be guessed, so this is only a hint. */
 uint64_t network_two_leaders(const struct network *network, int leaders[2]);
 
-/* The replica as if it were a queen. Release with hive_health_finish; free `motion->messages`. */
+/* Describes the replica in `health` as if it were a queen. Release the result with hive_health_finish. */
 void network_health(const struct network *network, int replica, struct hive_health *health);
+
+/* Lists the last messages that the replica has sent in `motion`. The caller frees `motion->messages`. */
 void network_motion(const struct network *network, int replica, struct hive_motion *motion);
 
 /* Adds a line to the events of the recording. Kills, pauses and faults on links are recorded anyway. */
 void network_note(struct network *network, const char *text);
-/* Adds a note at an earlier time. Returns that time, or the present if it has not come yet. */
+/* Adds a note to the recording at the earlier time `time_ms`, counted from network_create. If that time has
+ * not come yet, the present is used. Returns the time of the note. */
 int64_t network_note_at(struct network *network, int64_t time_ms, const char *text, bool is_violation);
 /* Records the roles and links now, instead of with the next tick. */
 void network_record(struct network *network);
 
-/* Writes a recording for hivetop, with messages and output, that begins at network_create. */
+/* Writes a recording for hivetop to `path`. It begins at network_create, and includes the messages and the
+ * output of the replicas. Returns 0, or a negative errno and a message. */
 int network_save_recording(struct network *network, const char *path, struct hive_error *error);
 
 #endif

@@ -1,4 +1,4 @@
-/* Shared by the files that implement network.h. */
+/* The state of a network, shared by the files that implement network.h. */
 #ifndef REPLICAS_NETWORK_PRIVATE_H
 #define REPLICAS_NETWORK_PRIVATE_H
 
@@ -13,26 +13,28 @@
 
 #define LEADER_TERMS 64
 
-/* One copy of the program. */
+/* One replica, which is a copy of the user's program. */
 struct copy {
     struct network *network;
     int number;
     char name[REPLICA_ID_BYTES];
-    /* To each replica. */
+    /* The links from this replica to each replica. */
     struct network_link *links;
 
-    /* Until it is reaped, which can be after network_kill. */
+    /* The guard process of the program. It is set until the guard is reaped, which can be after
+     * network_kill. */
     struct hive_process guard;
     bool was_started, is_running, is_ready, was_ready;
     enum hive_node_state state;
     int exit_status;
     int64_t started_ms, changed_ms; /* Unix time */
-    /* Without `input`, `messages` has both directions. */
+    /* If there is no `input`, `messages` carries both directions. */
     struct channel *messages, *input, *output;
 
     struct journal output_log, message_log;
     struct hive_buffer tail;
-    /* The messages to replicas in this second of the loop's time. */
+    /* The current second of the loop's time, and the count of this replica's messages in it, which limits the
+     * log. */
     uint64_t second;
     int64_t in_second;
     int64_t sent, invalid, overflowed;
@@ -43,7 +45,7 @@ struct copy {
     int64_t heartbeat_ms; /* Unix time */
     struct hive_transition transitions[HIVE_TRANSITIONS];
     size_t transition_count;
-    /* A ring, by `sent`. */
+    /* The last messages that the replica has sent, as a ring that is indexed by `sent`. */
     struct hive_sent_message motion[HIVE_MOTION_MESSAGES];
     struct hive_health recorded;
 };
@@ -71,15 +73,17 @@ struct network {
     int shared_by[2];
 
     struct hive_buffer recording;
-    int64_t created_ms; /* monotonic */
-    /* Is added to Unix times. */
+    int64_t created_ms; /* on the monotonic clock */
+    /* The offset that is added to Unix times, so that a recording begins at midnight. */
     int64_t shift_ms;
 };
 
 /* ---- routing.c ---- */
 
-/* A channel_take for what a copy sends. */
+/* Parses a message that the copy `context` has sent, and relays, reports or rejects it. This is the
+ * channel_take of the copy's messages. */
 void routing_take(void *context, const char *data, size_t bytes);
+/* Drops all delayed messages that are still under way. */
 void routing_finish(struct network *network);
 
 /* ---- observation.c ---- */
@@ -87,7 +91,8 @@ void routing_finish(struct network *network);
 int64_t network_unix_ms(const struct network *network);
 const char *copy_address(const struct copy *copy);
 
-/* Its hints may have changed. */
+/* Records the copy's role and term if they have changed. Call it whenever the copy's hints may have
+ * changed. */
 void observe_role(struct copy *copy);
 void observe_sent(struct copy *copy, int to, const struct clue *clue);
 

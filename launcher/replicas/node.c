@@ -1,4 +1,4 @@
-/* launcher --replica-node DIRECTORY NUMBER ADDRESSES PROTOCOL ORIGIN COMMAND */
+/* The node is started as: launcher --replica-node DIRECTORY NUMBER ADDRESSES PROTOCOL ORIGIN COMMAND */
 #include "replicas/node.h"
 
 #include <errno.h>

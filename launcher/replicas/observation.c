@@ -1,4 +1,4 @@
-/* What is known about the replicas, in the documents that queens have for it. */
+/* Tracks what is known about the replicas, and presents it in the health and motion documents of a queen. */
 #include <string.h>
 
 #include "hive/clock.h"

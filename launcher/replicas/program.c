@@ -1,5 +1,5 @@
 /* The guard is a subreaper, so it also finds processes that have left the program's process group. It cannot
- * pass on SIGKILL and SIGSTOP, and gets SIGUSR1 and SIGTSTP for them. */
+ * catch SIGKILL and SIGSTOP to pass them on, so it is sent SIGUSR1 and SIGTSTP in their place. */
 #include "replicas/program.h"
 
 #include <signal.h>
@@ -73,7 +73,7 @@ void program_guard_main(char **arguments)
     sigprocmask(SIG_SETMASK, &all, NULL);
     setenv("HIVE_STATUS", "1", true);
     unsetenv("PWD");
-    if (lseek(STDIN_FILENO, 0, SEEK_CUR) == 0) /* no pipe, so standard output is for people */
+    if (lseek(STDIN_FILENO, 0, SEEK_CUR) == 0) /* the input is not a pipe, so the output is for people */
         setenv("PYTHONUNBUFFERED", "1", false);
     child_start(&program, &spawn, "");
     pass_signals(&program, &all);

@@ -1,4 +1,5 @@
-/* Only what is needed to deliver a message is checked: between replicas, everything else is their own. */
+/* Only what is needed to deliver a message is checked. The other fields of messages between replicas are up
+ * to the program. */
 #include "replicas/protocol.h"
 
 #include <errno.h>
@@ -14,7 +15,8 @@
 #define DIGITS           "0123456789"
 #define UDP_FIRST_CLIENT 1000
 
-/* Every language reads such a number exactly, and writes it in the same way. */
+/* Returns true if `text` is a decimal number of up to 15 digits without leading zeros. Every language reads
+ * such a number exactly, and writes it in the same way. */
 static bool is_number(const char *text)
 {
     size_t digits = strspn(text, DIGITS);
@@ -44,7 +46,8 @@ void protocol_write_id(const struct protocol *protocol, int replica, int count, 
     snprintf(id, REPLICA_ID_BYTES, protocol->is_piped ? "n%d" : "%04d", id_number(protocol, replica, count));
 }
 
-/* Clients are dealt to the replicas in turn. */
+/* Returns how far the id of the request's client is from that of its replica's first client. Client ids are
+ * assigned to the `count` replicas in turn. */
 static int client_offset(const struct replica_request *request, int count)
 {
     return request->client % (REPLICA_CLIENTS / count) * count;
@@ -61,6 +64,8 @@ static int replica_of(const struct protocol *protocol, int count, const char *te
     return REPLICA_NONE;
 }
 
+/* Returns the replica to which the client with the id `text` belongs, or REPLICA_NONE if it is no client's
+ * id. Sets `*number` to the client's number among the clients of that replica. */
 static int replica_of_client(const struct protocol *protocol, int count, const char *text, int *number)
 {
     if (protocol->is_piped && *text != 'c')
@@ -93,7 +98,7 @@ static void udp_request(const struct protocol *protocol, int replica, int count,
 static int udp_reply(struct packet *packet, struct hive_error *error)
 {
     const char *id = json_text(packet->body, "MID");
-    const cJSON *similar = cJSON_GetObjectItem(packet->body, "MID"); /* in any case */
+    const cJSON *similar = cJSON_GetObjectItem(packet->body, "MID"); /* ignores upper and lower case */
     if (!*id && similar && strcmp(similar->string, "MID") != 0)
         return hive_error_set(error, -EINVAL, "a reply has \"%s\" instead of \"MID\"", similar->string);
     if (!is_number(id))
@@ -220,7 +225,8 @@ static int read_destination(const struct protocol *protocol, int count, struct p
     return protocol->read_reply(packet, error);
 }
 
-/* More lenient than hive_json_parse_object: a replica may send "\u0000" to another one. */
+/* Parses `data` as a JSON object, or returns NULL. It is more lenient than hive_json_parse_object, because a
+ * replica may send "\u0000" to another one. */
 static cJSON *parse_object(const char *data, size_t bytes)
 {
     char *text = hive_memdup(data, bytes);

@@ -11,7 +11,7 @@
 #include "hive/memory.h"
 #include "replicas/network_private.h"
 
-#define RECORDING_BYTES ((size_t)32 * 1024 * 1024) /* without the logs; then it ends */
+#define RECORDING_BYTES ((size_t)32 * 1024 * 1024) /* without the logs; the recording ends there */
 #define PIECE_BYTES     ((size_t)32 * 1024)
 
 static bool is_recorded(const struct network *network)

@@ -1,4 +1,4 @@
-/* A request to /kv/ is one message to the replica, and its first reply is the answer. */
+/* A request to /kv/ becomes one message to the replica, and the replica's first reply is the answer. */
 #include "replicas/routes.h"
 
 #include <stdlib.h>
@@ -10,7 +10,7 @@
 #include "hive/memory.h"
 
 #define CALL_TIMEOUT_MS 3000
-#define ELECTION_MS     3000 /* then it is ready without a leader: that may be the bug to look for */
+#define ELECTION_MS     3000 /* then a replica is ready without a leader: that may be the bug to look for */
 #define BODY_BYTES      48000
 #define IDS             (INT32_MAX / HIVE_QUEENS)
 
@@ -102,7 +102,8 @@ static bool is_text(const char *data, size_t bytes)
     return bytes > 0 && strlen(data) == bytes && hive_is_utf8(data, bytes);
 }
 
-/* Ids differ between the nodes, because replicas recognize a repeated request by its id. */
+/* Returns the slot in `calls` for the request with this id. Ids advance in steps of HIVE_QUEENS so that they
+ * differ between the nodes, because replicas recognize a repeated request by its id. */
 static struct replica_call *call_of(struct replica_api *api, int64_t id)
 {
     return &api->calls[id / HIVE_QUEENS % REPLICA_CALLS];

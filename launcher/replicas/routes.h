@@ -8,13 +8,13 @@
 
 #define REPLICA_CALLS 1024
 
-/* The context of the routes. */
+/* The context that the handlers of replica_routes get. */
 struct replica_api {
     struct network *network;
     const struct network_config *config;
     int self;
     struct hive_process process;
-    /* Requests that wait for the replica, by their ids. */
+    /* The HTTP requests that wait for a reply of the replica, in slots that their ids determine. */
     struct replica_call {
         struct hive_request *request;
         int64_t id, deadline_ms;
@@ -24,9 +24,10 @@ struct replica_api {
 
 extern const struct hive_route replica_routes[];
 
+/* Answers the HTTP request that waits for this reply of the replica, if there is one. */
 void replica_api_take_reply(struct replica_api *api, const struct replica_reply *reply);
 
-/* Answers the requests that have waited for too long. */
+/* Answers the HTTP requests that have waited too long for the replica, with an error. */
 void replica_api_expire(struct replica_api *api);
 
 #endif

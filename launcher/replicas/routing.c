@@ -1,5 +1,6 @@
-/* The way of a message: its sender's log, the faults of its link, and its receiver. Messages are passed on
- * byte for byte. The sender is the process that has sent one, whatever its "src" is. */
+/* Relays a message: lists it in its sender's log, applies the faults of its link, and writes it to its
+ * receiver. Messages are passed on byte for byte. The sender of a message is the process that has sent it,
+ * whatever its "src" is. */
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,7 +12,7 @@
 #include "replicas/network_private.h"
 
 #define DELAYED_BYTES     ((size_t)16 * 1024 * 1024)
-#define LOGGED_PER_SECOND 1000 /* of each replica, so that a storm does not push its cause out of the log */
+#define LOGGED_PER_SECOND 1000 /* per replica, so that a storm does not push its cause out of the log */
 
 struct delivery {
     LIST_ENTRY(delivery) link;
@@ -23,6 +24,7 @@ struct delivery {
 
 /* ---- the log of messages ---- */
 
+/* Counts a message of the copy, and returns true if the log still has room for it in this second. */
 static bool may_log(struct copy *copy)
 {
     static const char storm[] = "too many messages: the others of this second are not listed";
@@ -44,7 +46,8 @@ static void log_packet(struct copy *copy, enum hive_log_level level, const char 
     hive_buffer_finish(&line);
 }
 
-/* Heartbeats and acknowledgements can be hidden by their level. */
+/* Returns the log level for a message. Heartbeats and their acknowledgements get the debug level, so that
+ * they can be hidden. */
 static enum hive_log_level level_of(const struct clue *clue, bool is_lost)
 {
     if (clue->kind == HIVE_MESSAGE_HEARTBEAT || (clue->kind == HIVE_MESSAGE_YES && !clue->is_election))
@@ -52,6 +55,7 @@ static enum hive_log_level level_of(const struct clue *clue, bool is_lost)
     return is_lost ? HIVE_LOG_WARNING : HIVE_LOG_INFO;
 }
 
+/* Counts an invalid message of the copy, keeps its beginning and the error, and logs both. */
 static void reject(struct copy *copy, const struct hive_error *error, const char *data, size_t bytes)
 {
     char *quoted = hive_memdup(data, bytes < NETWORK_QUOTE_BYTES ? bytes : NETWORK_QUOTE_BYTES);
@@ -81,7 +85,8 @@ static bool write_to(struct copy *copy, const char *data, size_t bytes)
     return is_written;
 }
 
-/* True if the replica and its client are in another process. */
+/* Passes a message to the `forward` callback if the replica `to` and its clients are in another process.
+ * Returns true if it did. */
 static bool forward(const struct network *network, int to, const char *data, size_t bytes)
 {
     bool is_elsewhere = network->config.forward && !network->copies[to].was_started;
@@ -110,7 +115,7 @@ static void free_delivery(uv_handle_t *timer)
     free(timer->data);
 }
 
-/* Its memory stays until the loop continues. */
+/* Removes a delayed message from the network. Its memory stays valid until the event loop continues. */
 static void remove_delivery(struct delivery *delivery)
 {
     LIST_REMOVE(delivery, link);
@@ -165,7 +170,7 @@ void network_set_link(struct network *network, int from, int to, const struct ne
     }
 }
 
-/* From 0 to `most`. */
+/* Returns a number from 0 to `most`, inclusive, from the network's seeded random generator. */
 static int64_t draw(struct network *network, int64_t most)
 {
     return (int64_t)(hive_mix_next(&network->random) % (uint64_t)(most + 1));

@@ -13,7 +13,7 @@
 #include "hive/file.h"
 #include "hive/memory.h"
 
-#define ENTRY_BYTES ((off_t)4 * 1024 * 1024) /* of a file, or a directory with its contents */
+#define ENTRY_BYTES ((off_t)4 * 1024 * 1024) /* the limit for a file, or a directory with its contents */
 #define TOTAL_BYTES (4 * ENTRY_BYTES)
 #define FILE_BYTES  ((off_t)32 * 1024) /* added for each file, which limits their number */
 
@@ -22,6 +22,7 @@ struct workspace {
     off_t bytes_left;
 };
 
+/* Returns true if a replica might write to the file or directory, so that it needs a copy of its own. */
 static bool may_hold_state(const FTSENT *file)
 {
     bool is_data = file->fts_info == FTS_F && !(file->fts_statp->st_mode & S_IXUSR);
@@ -29,7 +30,8 @@ static bool may_hold_state(const FTSENT *file)
            access(file->fts_path, R_OK | W_OK) == 0;
 }
 
-/* False if the tree is too large, or contains the workspace. */
+/* Subtracts the size of the tree at `path` from the space that is left for copies, and returns true. Returns
+ * false instead if the tree is too large, or contains the workspace. */
 static bool reserve(struct workspace *workspace, char *path)
 {
     off_t bytes = 0, most = workspace->bytes_left < ENTRY_BYTES ? workspace->bytes_left : ENTRY_BYTES;
@@ -56,7 +58,8 @@ static bool is_later(struct timespec one, struct timespec other)
     return one.tv_sec == other.tv_sec ? one.tv_nsec > other.tv_nsec : one.tv_sec > other.tv_sec;
 }
 
-/* Build tools compare the times, so they are kept. */
+/* Copies `file` to `path`, and keeps its times, because build tools compare them. Returns 0 or a negative
+ * errno. */
 static int copy_file(const FTSENT *file, const char *path)
 {
     uv_fs_t request;
@@ -64,10 +67,11 @@ static int copy_file(const FTSENT *file, const char *path)
     int result = uv_fs_copyfile(NULL, &request, file->fts_path, path, UV_FS_COPYFILE_EXCL, NULL);
     uv_fs_req_cleanup(&request);
     utimensat(AT_FDCWD, path, (struct timespec[]){file->fts_statp->st_atim, file->fts_statp->st_mtim}, 0);
-    return result == UV_ENOENT ? 0 : result; /* it was deleted in the meantime */
+    return result == UV_ENOENT ? 0 : result; /* the original was deleted in the meantime */
 }
 
-/* Returns 1 if `path` is a directory that needs the contents of `file`, 0, or a negative errno. */
+/* Creates or updates `path` in the workspace as a copy of `file`, or as a link to it. Returns 1 if `path` is
+ * a directory that still needs the contents of `file`, 0 if it is complete, or a negative errno. */
 static int place(struct workspace *workspace, const FTSENT *file, const char *path)
 {
     struct stat own;
