@@ -1,4 +1,4 @@
-/* The short help of launcher. */
+/* The short help texts of the launcher. */
 #ifndef LAUNCHER_OVERVIEWS_H
 #define LAUNCHER_OVERVIEWS_H
 

@@ -1,4 +1,5 @@
-/* Leaves out the kinds of faults that the cluster cannot have, or that would cost it the majority. */
+/* The plan leaves out the kinds of faults that the cluster cannot have, or that would cost it the
+ * majority. */
 #include "chaos/schedule.h"
 
 #include <errno.h>
@@ -12,7 +13,7 @@
 #define ALL_KINDS  ((1U << CHAOS_KINDS) - 1)
 #define LINK_KINDS (1U << CHAOS_CUT | 1U << CHAOS_DELAY | 1U << CHAOS_LOSE)
 
-/* Kinds that take no queen away. */
+/* The kinds of faults that take no queen away from the majority. */
 #define FREE_KINDS (1U << CHAOS_DELAY | 1U << CHAOS_LOSE | 1U << CHAOS_TRANSFER)
 
 static void find_queens(struct chaos_schedule *schedule)

@@ -1,4 +1,4 @@
-/* The plan of faults for one cluster. */
+/* Makes the plan of random faults for one cluster. */
 #ifndef CHAOS_SCHEDULE_H
 #define CHAOS_SCHEDULE_H
 
@@ -10,11 +10,11 @@
 
 #define CHAOS_SEED_MAX (INT64_C(1) << 53) /* the largest number that JSON keeps exactly */
 
-/* From the command line. */
+/* The options of the command line that choose the faults. */
 struct chaos_choice {
     int64_t for_ms, every_ms;
-    int64_t seed;              /* -1: random */
-    struct hive_strings kinds; /* accepted by chaos_kinds_parse; empty: all */
+    int64_t seed;              /* -1 for a random seed */
+    struct hive_strings kinds; /* names that chaos_kinds_parse accepts; empty for all kinds */
     bool is_harsh;
 };
 
@@ -22,15 +22,17 @@ struct chaos_schedule {
     const struct hive_cluster_file *cluster_file;
     struct chaos_settings settings;
     struct chaos_plan plan;
-    char (*names)[HIVE_NAME_BYTES]; /* owned; of the queens */
+    char (*names)[HIVE_NAME_BYTES]; /* the names of the queens; owned */
 };
 
-/* -EINVAL and a message if the cluster cannot have these faults. Call chaos_schedule_finish in every case. */
+/* Plans the faults that `choice` asks for in this cluster. Returns 0, or -EINVAL and a message if the cluster
+ * cannot have these faults. Call chaos_schedule_finish in both cases. */
 int chaos_schedule_init(struct chaos_schedule *schedule, const struct hive_cluster_file *cluster_file,
                         const struct chaos_choice *choice, struct hive_error *error);
 void chaos_schedule_finish(struct chaos_schedule *schedule);
 
-/* injector_create for this schedule; the arguments are those of struct injector_config. */
+/* Creates an injector for the cluster and the queens of this schedule. The other arguments become the members
+ * of struct injector_config with the same names. */
 struct injector *chaos_schedule_injector(const struct chaos_schedule *schedule, struct observer *observer,
                                          int64_t began_ms, void (*report)(void *context, const char *text),
                                          void *context);

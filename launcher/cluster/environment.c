@@ -1,4 +1,4 @@
-/* What is left over from another cluster is unset, so that no client mixes the two. */
+/* Variables that are left over from another cluster are unset, so that no client mixes the two clusters. */
 #include "cluster/environment.h"
 
 #include <assert.h>

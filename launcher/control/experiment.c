@@ -1,4 +1,4 @@
-/* The client's side; daemon/experiments.c records and restores the state. */
+/* This is the client's side of an experiment. daemon/experiments.c records and restores the state. */
 #include "control/experiment.h"
 
 #include <errno.h>
@@ -29,7 +29,7 @@ int control_check_links(const struct hive_cluster_file *cluster_file, struct hiv
     const struct control_request request = {.verb = CONTROL_SHOW_LINKS};
     struct hive_buffer answer = {0};
     struct links links = {0};
-    struct hive_error ignored; /* the caller's next request reports it */
+    struct hive_error ignored; /* the caller's next request reports the error */
     int result = 0;
     if (control_send(cluster_file, &request, &answer, &ignored) == HIVE_EXIT_OK)
         hive_json_parse(answer.data, answer.size, links_fields, &links, &ignored);

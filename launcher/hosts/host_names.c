@@ -29,7 +29,8 @@ static int check_word(const char *word, struct hive_error *error)
     return 0;
 }
 
-/* `address` may be NULL. */
+/* Checks one host, and adds it to `names`. `address` may be NULL. Returns 0, or -EINVAL and a message that
+ * begins with `source`. */
 static int add(struct host_names *names, const char *source, const char *destination, const char *address,
                struct hive_error *error)
 {
@@ -41,7 +42,8 @@ static int add(struct host_names *names, const char *source, const char *destina
     return 0;
 }
 
-/* Spreadsheets put cells in quotes. */
+/* Returns `word` without the quotes around it, which it removes in place. Spreadsheets put cells in quotes.
+ * Returns NULL if `word` is NULL. */
 static char *unquote(char *word)
 {
     size_t bytes = word ? strlen(word) : 0;
@@ -105,7 +107,8 @@ int host_names_read(struct host_names *names, const struct hive_strings *values,
     for (size_t i = 0; i < values->count && !result; i++) {
         const char *value = values->items[i];
         struct stat file;
-        /* One of several hosts stays a host, even if a file has its name. */
+        /* One of several values is taken as a host, even if a file has its name, unless it looks like a
+         * path. */
         bool is_file = hive_text_is_path(value) ||
                        (values->count == 1 && stat(value, &file) == 0 && !S_ISDIR(file.st_mode));
         result = is_file ? add_file(names, value, error) : add(names, "--hosts", value, NULL, error);

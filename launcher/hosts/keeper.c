@@ -22,7 +22,7 @@
 #define CHUNK_BYTES 65536
 #define CHECK_MS    1000
 #define WAIT_MS     20
-#define AGENTS_MS   20000 /* by then they have ended their nodes, except on a very busy machine */
+#define AGENTS_MS   20000 /* agents end their nodes within this time, except on a very busy machine */
 
 static bool send_file(const char *path)
 {
@@ -49,7 +49,7 @@ int feeder_main(const char *archive, int beat_ms)
     return is_connected ? HIVE_EXIT_OK : HIVE_EXIT_FAILED;
 }
 
-/* The host shuts down: no process will be left to remove the data later. */
+/* Set by SIGTERM, as when the host shuts down. No process will then be left to remove the data later. */
 static volatile sig_atomic_t is_terminated;
 
 static void on_terminate(int number)
@@ -58,7 +58,9 @@ static void on_terminate(int number)
     is_terminated = true;
 }
 
-/* True: the cluster has ended. False: the connection is lost, or replaced by another one. */
+/* Reads the feeder's heartbeats until they end. Returns true if the feeder has reported the end of the
+ * cluster. Returns false if the connection is lost or silent for `silence_ms`, or if a new connection has
+ * removed `file`. */
 static bool await_feeder(const char *file, int64_t silence_ms)
 {
     struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
@@ -74,7 +76,8 @@ static bool await_feeder(const char *file, int64_t silence_ms)
     return byte == END;
 }
 
-/* Each agent has a shared lock on the keeper's file. */
+/* Waits up to AGENTS_MS until all agents have ended. Each agent holds a shared lock on the keeper's
+ * `file`. */
 static void await_agents(int file)
 {
     int64_t end_ms = hive_clock_monotonic_ms() + AGENTS_MS;
@@ -82,7 +85,8 @@ static void await_agents(int file)
         poll(NULL, 0, WAIT_MS);
 }
 
-/* Waits in the background, so that the ssh session ends. */
+/* Waits up to `grace_ms` for a new connection to remove `file`, or for SIGTERM. The process first moves to
+ * the background, so that the ssh session ends. */
 static void await_successor(const char *file, int64_t grace_ms)
 {
     int64_t end_ms = hive_clock_monotonic_ms() + grace_ms;
@@ -99,7 +103,7 @@ static int remove_directory(struct hive_error *error)
         return hive_error_set(error, -errno, "cannot find the directory: %s", strerror(errno));
     int result = hive_file_remove_tree(directory, error);
     for (int level = 0; level < 2 && !result; level++) {
-        *strrchr(directory, '/') = '\0'; /* of the cluster, and of all clusters */
+        *strrchr(directory, '/') = '\0'; /* the parent: first of this cluster, then of all clusters */
         rmdir(directory);                /* fails if others still use it */
     }
     free(directory);

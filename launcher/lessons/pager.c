@@ -20,7 +20,7 @@
 
 static struct {
     bool is_on, shows_more;
-    /* Full rows since the last input. */
+    /* The number of rows that were printed since the last input. */
     int rows;
     struct hive_buffer held;
 } pager;
@@ -68,7 +68,8 @@ static void release(size_t bytes)
     memmove(pager.held.data, pager.held.data + bytes, pager.held.size);
 }
 
-/* Prints the whole lines that fit. The last row is for a prompt. */
+/* Prints as many whole lines of the held text as fit on the current page, and then the prompt for more. The
+ * last row is reserved for a prompt. Without paging, prints all of the text. */
 static void fill_page(void)
 {
     struct winsize size;
@@ -100,7 +101,8 @@ void pager_print(const char *format, ...)
     fill_page();
 }
 
-/* A terminal like ours, so that a program keeps its colours and widths. False: there is none. */
+/* Opens a pseudo-terminal of the same size as the real one, so that a program keeps its colours and widths.
+ * Returns false if paging is off, or if none can be opened. */
 static bool open_terminal(int *reader, int *writer)
 {
     struct winsize size;

@@ -11,19 +11,20 @@
 
 #define KEYS       100
 #define TIMEOUT_MS 2000
-/* After this many writes without an acknowledgement, there is only one in each PROBE_US. */
+/* After WINDOW writes without an acknowledgement, only one write is sent in each PROBE_US. */
 #define WINDOW   64
 #define PROBE_US 40000
-#define WRITES   256    /* under way */
-#define LATE_US  100000 /* writes that are later than this are left out */
-/* Of a system that keeps old values, between this many changes and twice as many are kept. */
+#define WRITES   256    /* the most writes that can be under way */
+#define LATE_US  100000 /* writes that are overdue by more than this are left out */
+/* If the system keeps old values, it is compacted so that between this many changes and twice as many
+ * remain. */
 #define KEPT_CHANGES 500000
 
 static_assert(WRITES > 2 * WINDOW + TIMEOUT_MS * 1000 / PROBE_US, "lost writes must leave room for new ones");
 
 struct write {
     struct client_op op;
-    struct writer *writer; /* NULL: unused */
+    struct writer *writer; /* NULL if the slot is unused */
     struct hive_target target;
     int64_t began_us;
 };
@@ -38,9 +39,9 @@ struct writer {
     struct write writes[WRITES];
     uint64_t sent;
     int64_t sent_us, next_us;
-    /* Since when an acknowledgement is outstanding; or 0. */
+    /* The time since which an acknowledgement is outstanding, or 0. */
     int64_t waiting_since_us;
-    /* Of the newest write that was acknowledged. */
+    /* The number, term, index, start, latency and node of the newest write that was acknowledged. */
     uint64_t number, term, index;
     int64_t began_us, latency_us;
     char address[HIVE_ADDRESS_BYTES];
@@ -73,6 +74,8 @@ static int64_t waiting_us(const struct writer *writer, int64_t now_us)
     return writer->waiting_since_us ? now_us - writer->waiting_since_us : 0;
 }
 
+/* Records `op` as the newest acknowledged write. Counts a failover if its term or its node is new, and
+ * compacts the system's history when that is due. */
 static void take_newest(struct writer *writer, const struct client_op *op, int64_t now_us)
 {
     const struct writer_config *config = &writer->config;
@@ -113,6 +116,7 @@ static void take_outcome(struct client_op *op)
     write->writer = NULL;
 }
 
+/* Fills `target` with the addresses of the queens, in the order in which the next write tries them. */
 static void choose_order(const struct writer *writer, int64_t now_us, struct hive_target *target)
 {
     const struct hive_cluster_file *file = writer->config.cluster_file;
@@ -121,7 +125,8 @@ static void choose_order(const struct writer *writer, int64_t now_us, struct hiv
     for (; count < file->node_count && file->nodes[count].role == HIVE_ROLE_QUEEN; count++)
         if (is_answering && strcmp(file->nodes[count].address, writer->address) == 0)
             first = count;
-    /* Or a slow moment would look as if a paused follower lost writes. */
+    /* Paused nodes are skipped, because a slow moment would otherwise look as if a paused follower lost
+     * writes. */
     for (size_t i = 0; !is_answering && i < count && file->nodes[first % count].state == HIVE_NODE_PAUSED;
          i++)
         first++;

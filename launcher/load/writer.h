@@ -1,12 +1,12 @@
-/* A client that writes to a cluster at a steady rate, and measures what it sees. Never blocks; only for the
- * thread of its session. */
+/* A client that writes to a cluster at a steady rate, and measures throughput and latency. It never blocks,
+ * and may be used only on the thread of its session. */
 #ifndef LOAD_WRITER_H
 #define LOAD_WRITER_H
 
 #include "client/load.h"
 #include "systems/system.h"
 
-/* All of it must outlive the writer. The nodes may change. */
+/* Everything that these members point to must outlive the writer. The nodes in `cluster_file` may change. */
 struct writer_config {
     const struct hive_system *sys;
     struct hive_session *session;
@@ -16,13 +16,15 @@ struct writer_config {
 };
 
 struct writer *writer_create(const struct writer_config *config);
-/* NULL is allowed. */
+/* Cancels the open writes, and frees the writer. `writer` may be NULL. */
 void writer_destroy(struct writer *writer);
 
-/* Sends what is due at this rate, which is > 0. Returns when to call again, in milliseconds of its clock. */
+/* Sends the writes that are due at `rate` writes per second, which must be positive. Returns the time at
+ * which to call again, in milliseconds of the writer's clock. */
 int64_t writer_turn(struct writer *writer, int64_t rate);
 
-/* Throughput and latency are those since the call before the last one. */
+/* Returns the writer's current figures. Throughput and latency cover the time since the call before the
+ * previous one. */
 struct load_figures writer_measure(struct writer *writer);
 
 #endif

@@ -13,8 +13,8 @@
 #include "hive/options.h"
 #include "process/children.h"
 
-/* What hivetop could not do if it was killed: mouse and bracketed paste off, normal screen, visible
- * cursor. */
+/* The sequences that hivetop could not send if it was killed: mouse and bracketed paste off, normal screen,
+ * visible cursor. */
 #define RESTORE_SCREEN "\033[?1000l\033[?1002l\033[?1006l\033[?2004l\033[?1049l\033[?25h\033[m"
 
 bool console_has_keyboard(void)
@@ -36,7 +36,7 @@ int console_offer(struct console *console)
         console->has_offered = false;
         return -1;
     }
-    if (!console->has_offered && poll(&output, 1, 0) > 0) { /* after Ctrl-S, it would block */
+    if (!console->has_offered && poll(&output, 1, 0) > 0) { /* after Ctrl-S, printing would block */
         puts("Enter opens hivetop, and q there returns here; Ctrl-C ends the cluster");
         fflush(stdout);
         console->has_offered = true;

@@ -1,5 +1,5 @@
-/* The terminal of a launcher that prints events. It shares it with the shell, and with the hivetop that Enter
- * opens. Main thread only. */
+/* The terminal of a launcher that prints events. The launcher shares it with the shell, and with the hivetop
+ * that Enter opens. Use it on the main thread only. */
 #ifndef PROCESS_CONSOLE_H
 #define PROCESS_CONSOLE_H
 
@@ -11,40 +11,43 @@
 #include "hive/process.h"
 
 struct console {
-    /* Not owned. */
+    /* The name of the cluster, which is not owned. */
     const char *cluster;
-    /* Zeroed: it does not run. */
+    /* The hivetop process; zeroed if none runs. */
     struct hive_process hivetop;
-    /* Of the terminal, before hivetop ran. */
+    /* The settings of the terminal before hivetop ran. */
     struct termios settings;
     bool has_settings;
-    /* Nothing else has used the terminal since Enter was offered. */
+    /* The line that offers Enter was printed, and no other program has used the terminal since. */
     bool has_offered;
 };
 
-/* Standard input and output are a terminal on which this process is a job of its own. Within a script, the
- * keys may be meant for another program. */
+/* Returns true if standard input and output are a terminal on which this process is the foreground job
+ * itself. Within a script, the keys may be meant for another program. */
 bool console_has_keyboard(void);
 
-/* hivetop or another job has the terminal. `context` is the console. */
+/* Returns true if hivetop or another job has the terminal. `context` is the console. */
 bool console_is_taken(const void *context);
 
-/* Offers Enter if the terminal has become free. Returns the descriptor to poll for it, or -1. */
+/* Prints that Enter opens hivetop, if the terminal has become free. Returns the descriptor to poll for that
+ * key, or -1 if the keyboard is not available. */
 int console_offer(struct console *console);
 
 /* Starts hivetop if Enter was pressed. */
 void console_take_key(struct console *console);
 
-/* Starts hivetop, with an option or NULL. 0, or a negative errno and a message. */
+/* Starts hivetop for the console's cluster, with `option` unless that is NULL. Returns 0, or a negative errno
+ * and a message. */
 int console_start_hivetop(struct console *console, const char *option, struct hive_error *error);
 
-/* The signal is Ctrl-C in hivetop, which handles that itself. */
+/* Returns true if the signal `taken` comes from Ctrl-C while hivetop runs, which handles that key itself. */
 bool console_is_key(const struct console *console, const struct signalfd_siginfo *taken);
 
-/* hivetop has ended with this status of waitpid. */
+/* Records that hivetop has ended with `status`, a status of waitpid. Restores the terminal if a signal has
+ * killed hivetop. */
 void console_take_end(struct console *console, int status);
 
-/* Ends hivetop if it runs, and waits for that. */
+/* Ends hivetop if it runs, and waits for its end. */
 void console_close_hivetop(struct console *console);
 
 #define CONSOLE_GRACE_MS 5000 /* between SIGTERM and SIGKILL for hivetop */

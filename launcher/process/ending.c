@@ -1,4 +1,4 @@
-/* The launcher kills drones that are stuck, so one that still runs is waiting for its programs. */
+/* The launcher kills drones that are stuck, so a drone that still runs is waiting for its programs. */
 #include "process/ending.h"
 
 #include <signal.h>
@@ -10,7 +10,8 @@
 #define REPORT_MS  1000
 #define TIMEOUT_MS 30000 /* more than drones, queens and hosts get together, without grace periods */
 
-/* True if a drone is among them. */
+/* Prints which nodes of the cluster still run, and returns true if a drone is among them. With `is_quiet`, it
+ * prints only if drones of a cluster that keeps its data still run. */
 static bool report_nodes(const char *cluster, int64_t waited_ms, bool is_quiet)
 {
     struct hive_cluster_file now;

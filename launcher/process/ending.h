@@ -1,4 +1,4 @@
-/* Waiting for the end of a cluster, from another process than its launcher. */
+/* Waits for the end of a cluster, in a process other than its launcher. */
 #ifndef PROCESS_ENDING_H
 #define PROCESS_ENDING_H
 
@@ -6,8 +6,9 @@
 
 #include "hive/cluster_file.h"
 
-/* Waits for a launcher that was told to end, and prints each second what it waits for; with `is_quiet`,
- * only during grace periods of programs. The second Ctrl-C makes it kill the nodes. False: it is stuck. */
+/* Waits for the end of a launcher that was asked to stop, and prints each second which nodes still run. With
+ * `is_quiet`, it prints only during the grace periods of programs. A second Ctrl-C makes the launcher kill
+ * the nodes. Returns false if the launcher has not ended in time. */
 bool ending_await(const struct hive_cluster_file *cluster_file, bool is_quiet);
 
 #endif

@@ -1,5 +1,5 @@
-/* The kernel reports changes of the cluster's directories (inotify) and the end of its launcher.
- * Both may be unavailable, so this also checks regularly. */
+/* Waits for new lines in the logs of a cluster. The kernel reports changes of the cluster's directories
+ * (inotify) and the end of its launcher. Both reports may be unavailable, so the wait also has a timeout. */
 #include <poll.h>
 #include <stdlib.h>
 #include <sys/inotify.h>

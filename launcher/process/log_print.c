@@ -1,4 +1,5 @@
-/* Logs may contain the output of tasks, so only printable text reaches the terminal. */
+/* Prints the lines of a cluster's logs. Logs may contain the output of tasks, so only printable text reaches
+ * the terminal. */
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -30,7 +31,8 @@ void log_print_init(struct log_print *print, bool has_names, int64_t since_ms)
     };
 }
 
-/* The colour depends on the node alone, so that it is always the same. */
+/* Returns the escape sequence for the colour of a node's name. It depends on the name alone, so that a node
+ * always has the same colour. */
 static const char *colour_of(const char *name)
 {
     const size_t count = sizeof name_colours / sizeof *name_colours;
@@ -38,7 +40,8 @@ static const char *colour_of(const char *name)
     return name_colours[name[0] == 'd' ? count - 1 - number : number];
 }
 
-/* On a terminal, lines of the last hours have only the time of day. */
+/* Writes the time of a log line to `when`. On a terminal, lines of the last 12 hours get only the local time
+ * of day. Other lines keep their time as it is in `text`. */
 static void format_time(const struct log_print *print, const struct hive_log_head *line, const char *text,
                         char when[HIVE_CLOCK_TEXT_BYTES])
 {
@@ -48,7 +51,8 @@ static void format_time(const struct log_print *print, const struct hive_log_hea
         hive_clock_format_local(line->time_ms, when);
 }
 
-/* The same in the text format. False if it is no JSON line of a node. */
+/* Appends a node's JSON log line to `plain` in the text format of logs. Returns false if `text` is not such a
+ * line. */
 static bool convert(const struct hive_log_head *line, const char *text, struct hive_buffer *plain)
 {
     char when[HIVE_CLOCK_TEXT_BYTES];
@@ -70,7 +74,8 @@ static void print_line(const struct log_print *print, const struct log_names *na
     }
     hive_buffer_append_text(&safe, "");
     hive_terminal_escape_lines(&safe, text + line.time_bytes, strlen(text + line.time_bytes));
-    if (line.level >= 0 && strcmp(file->name, "launcher") != 0) /* which has both name and address */
+    /* The launcher's lines already have both name and address. */
+    if (line.level >= 0 && strcmp(file->name, "launcher") != 0)
         log_names_apply(names, file->name, &safe);
     if (print->has_names && print->has_colour)
         printf("%s%-*s" RESET " ", colour_of(file->name), print->width, file->name);
@@ -87,7 +92,7 @@ static void print_line(const struct log_print *print, const struct log_names *na
     hive_buffer_finish(&plain);
 }
 
-/* Width of the column with the nodes' names. */
+/* Returns the width of the column with the nodes' names. */
 static size_t name_width(const struct log_set *set)
 {
     size_t width = 0;

@@ -1,9 +1,10 @@
-/* Programs whose drone was killed. They wait for its return, those with data for ever. */
+/* Ends orphans, which are programs whose drone was killed. They wait for the drone to return, and those with
+ * data wait for ever. */
 #ifndef PROCESS_ORPHANS_H
 #define PROCESS_ORPHANS_H
 
-/* Call once all nodes of the cluster in this directory have ended. Their programs then end within
- * HIVE_TASK_ORPHAN_MS, unless the cluster is started again. */
+/* Makes the orphaned programs of the cluster in `directory` stop waiting for their drones. They then end
+ * within HIVE_TASK_ORPHAN_MS, unless the cluster is started again. Call it once all nodes have ended. */
 void orphans_dismiss(const char *directory);
 
 #endif

@@ -1,4 +1,4 @@
-/* A report goes to a terminal, a pipe or a log, and never blocks the loop. */
+/* A report goes to a terminal, a pipe or a log, and never blocks the event loop. */
 #include "process/report.h"
 
 #include <poll.h>
@@ -31,11 +31,11 @@ static const enum hive_log_level levels[] = {[REPORT_PLAIN] = HIVE_LOG_INFO,
 /* How long a line waits for a reader that is only slow. */
 #define READER_MS 10
 
-/* A terminal takes this much without blocking. */
+/* The limit for held lines. A terminal takes this much without blocking. */
 #define HELD_BYTES 2048
 
-/* The loop must not stop because nobody reads its output: a pipe can be full, and Ctrl-S stops a terminal.
- * Lines are left out until the reader continues. */
+/* Writes `line` to the output, or counts it as left out if the output is not ready. The event loop must not
+ * stop because its output is not read: a pipe can be full, and Ctrl-S stops a terminal. */
 static void write_now(struct report *report, const char *line)
 {
     struct pollfd output = {.fd = fileno(report->out), .events = POLLOUT};
@@ -64,7 +64,8 @@ void report_stop_holding(struct report *report)
     report->must_hold = NULL;
 }
 
-/* Of the lines that are kept, the oldest are left out. */
+/* Prints `line`, or holds it back while another program has the terminal. If too many lines are held, the
+ * oldest are dropped. */
 static void write_line(struct report *report, const char *line)
 {
     struct hive_buffer *held = &report->held;
@@ -117,7 +118,8 @@ static void report_detail(struct report *report, const char *text)
 #define TAIL_LINES  5
 #define USAGE_LINES 40
 
-/* If a program prints its usage, the reason comes before that. */
+/* Returns the last lines of the log at `path` after `offset`. If the program has printed its usage, returns
+ * the lines before the usage, because they give the reason. The caller frees the text. */
 static char *read_tail(const char *path, int64_t offset)
 {
     char *tail = hive_log_read_tail(path, offset, USAGE_LINES, TAIL_BYTES),

@@ -1,4 +1,4 @@
-/* What the launcher reports about its nodes. */
+/* Prints the launcher's lines about the events of its nodes. */
 #ifndef PROCESS_REPORT_H
 #define PROCESS_REPORT_H
 
@@ -20,9 +20,10 @@ struct report {
     bool has_colour;
     /* `out` is a log, and lines have the format of the nodes' logs. */
     bool is_log;
-    /* Lines left out since nobody reads the output. */
+    /* The number of lines that were left out because the output was not being read, or too many were held. */
     unsigned unread;
-    /* Another program has the terminal, so lines are kept for later. NULL: that is never the case. */
+    /* Returns true while another program has the terminal, so that lines must be held for later. It may be
+     * NULL if that never happens. */
     bool (*must_hold)(const void *context);
     const void *context;
     struct hive_buffer held;
@@ -30,17 +31,20 @@ struct report {
 
 void report_open(struct report *report, FILE *out);
 
-/* Prints the lines that were kept, unless they must still be. */
+/* Prints the lines that were held back while another program had the terminal. Does nothing if that program
+ * still has it. */
 void report_release(struct report *report);
 
-/* Drops those lines, and prints all further ones. */
+/* Drops the lines that were held back, and holds back no further ones. */
 void report_stop_holding(struct report *report);
 
-/* Prints one line. `subject` is a node's name, or "cluster". */
+/* Prints one formatted line with the time, in the colour or log level of `tone`. `subject` is a node's name,
+ * or "cluster". */
 void report_event(struct report *report, enum report_tone tone, const char *subject, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
 
-/* Prints the last lines of a log after `offset`, which is where the current run of the node begins. */
+/* Prints the last lines of the log at `path` to the report. Only lines after `offset` count, which is where
+ * the current run of the node begins. */
 void log_tail_report(const char *path, int64_t offset, struct report *report);
 
 #endif

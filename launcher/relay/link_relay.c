@@ -15,7 +15,8 @@
 #include "hive/random.h"
 
 #define CHUNK_BYTES 16384
-/* Of the queue of one direction, and of all. An empty queue always has room for a chunk. */
+/* The size limits of the queue of one direction, and of all queues. An empty queue always has room for a
+ * chunk. */
 #define QUEUE_BYTES     (1024UL * 1024)
 #define ALL_BYTES       (32 * QUEUE_BYTES)
 #define CONNECTIONS_MAX 8192
@@ -23,7 +24,7 @@
 #define RESEND_MS       200 /* Linux's minimum retransmission timeout; it doubles each time */
 #define EVENTS          64
 
-/* Without bytes, it is the end of the stream. */
+/* The bytes of one read, until they are sent. A chunk without bytes marks the end of the stream. */
 struct chunk {
     STAILQ_ENTRY(chunk) next;
     int64_t read_ms, due_ms;
@@ -50,7 +51,7 @@ struct connection {
 struct link_relay {
     pthread_t thread;
     int epoll, wake;
-    pthread_mutex_t lock; /* for the rest */
+    pthread_mutex_t lock; /* protects the members below */
     LIST_HEAD(, connection) connections;
     size_t count, queued_bytes;
     struct links links;
@@ -79,7 +80,8 @@ static void drop_first(struct link_relay *relay, struct flow *flow)
     free(chunk);
 }
 
-/* False: there is nothing to read, or no room. */
+/* Reads one chunk, or the end of the stream, from the flow's source, and queues it with the link's delay.
+ * Returns false if there is nothing to read, or no room in the queue. */
 static bool receive(struct link_relay *relay, struct flow *flow, int64_t now_ms)
 {
     char data[CHUNK_BYTES];
@@ -100,7 +102,8 @@ static bool receive(struct link_relay *relay, struct flow *flow, int64_t now_ms)
     return true;
 }
 
-/* Sends what is due, and lowers `*due_ms` to the time of the rest. False: the receiver is gone. */
+/* Sends the flow's chunks that are due, and lowers `*due_ms` to the time of the next chunk that is not.
+ * Returns false if the receiver is gone. */
 static bool deliver(struct link_relay *relay, struct flow *flow, int64_t now_ms, int64_t *due_ms)
 {
     for (struct chunk *chunk; (chunk = STAILQ_FIRST(&flow->queue));) {
@@ -120,7 +123,8 @@ static bool deliver(struct link_relay *relay, struct flow *flow, int64_t now_ms,
     return true;
 }
 
-/* False: the connection is over. So is one that a node gives up during a cut, or those would pile up. */
+/* Relays what is ready in both directions of the connection. Returns false if the connection is over. That
+ * includes a connection that a node closes during a cut, since such connections would otherwise pile up. */
 static bool serve(struct link_relay *relay, struct connection *connection, int64_t now_ms)
 {
     bool is_open = false;
@@ -146,7 +150,8 @@ static void destroy(struct link_relay *relay, struct connection *connection)
     for (struct flow *flow = connection->flows; flow < connection->flows + 2; flow++) {
         while (!STAILQ_EMPTY(&flow->queue))
             drop_first(relay, flow);
-        epoll_ctl(relay->epoll, EPOLL_CTL_DEL, flow->source, NULL); /* a new child may still have it open */
+        /* A new child may still have the socket open. */
+        epoll_ctl(relay->epoll, EPOLL_CTL_DEL, flow->source, NULL);
         close(flow->source);
     }
     LIST_REMOVE(connection, next);
@@ -154,7 +159,8 @@ static void destroy(struct link_relay *relay, struct connection *connection)
     free(connection);
 }
 
-/* Returns how long to wait. */
+/* Serves all connections that are due, and closes those that are over. Returns the milliseconds until the
+ * next one is due, or -1 if none is. */
 static int serve_all(struct link_relay *relay)
 {
     int64_t now_ms = hive_clock_monotonic_ms(), due_ms = INT64_MAX;
@@ -226,7 +232,8 @@ void link_relay_destroy(struct link_relay *relay)
     free(relay);
 }
 
-/* Queued bytes get the new delay, so that healing takes no time. */
+/* Gives the flow the faults that `links` has for its direction. Queued bytes get the new delay, so that
+ * healing a link takes no time. */
 static void apply_rule(const struct links *links, struct flow *flow)
 {
     static const struct link healthy;

@@ -1,4 +1,5 @@
-/* sock_diag(7) finds a socket by its addresses at once. Kernels without it list all sockets in /proc. */
+/* sock_diag(7) finds a socket by its addresses at once. On kernels without it, the list of all sockets in
+ * /proc is searched. */
 #include "relay/socket_owner.h"
 
 #include <dirent.h>
@@ -11,7 +12,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#define FAMILY_MAX 32 /* processes */
+#define FAMILY_MAX 32 /* the most processes that are searched */
 
 static bool look_up(const struct inet_diag_sockid *id, unsigned long *inode)
 {

@@ -5,10 +5,12 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
-/* The inode of the socket that is connected to this one by IPv4; 0 if it is closed. */
+/* Returns the inode of the socket at the other end of the IPv4 `connection`, or 0 if that socket is
+ * closed. */
 unsigned long socket_peer_inode(int connection);
 
-/* The process has that socket open; or a child of it has, as of a script. */
+/* Returns true if the process `pid`, or one of its descendants, has the socket with this inode open.
+ * Descendants count because the process may be a script. */
 bool socket_is_owned_by(unsigned long inode, pid_t pid);
 
 #endif

@@ -92,7 +92,7 @@ static int is_run(const struct dirent *entry)
     return fnmatch("[0-9]*-*-*T??????Z-*", entry->d_name, 0) == 0;
 }
 
-/* Makes room for one more. */
+/* Removes the oldest runs in `parent`, so that at most RUNS_KEPT remain once another one is added. */
 static void remove_old_runs(const char *parent)
 {
     struct dirent **runs = NULL;
@@ -107,7 +107,8 @@ static void remove_old_runs(const char *parent)
     free(runs);
 }
 
-/* The name has no colons, which some CI services refuse. */
+/* Returns an unused path that is named after the current time and `name`. The time has no colons, because
+ * some CI services refuse them. */
 char *artifacts_directory(const char *state, const char *name, const char *parent)
 {
     char when[32];

@@ -1,4 +1,4 @@
-/* What is kept of a run that has failed: logs, seed and recording. */
+/* Keeps the artifacts of a run that has failed: its logs, its seed and its recording. */
 #ifndef RUN_ARTIFACTS_H
 #define RUN_ARTIFACTS_H
 
@@ -7,7 +7,7 @@
 
 #include "hive/cluster_file.h"
 
-/* Zeroed: none. */
+/* The files that are held open. A zeroed struct has none. */
 struct artifacts {
     struct artifact *files; /* owned */
     size_t count;
@@ -17,13 +17,14 @@ struct artifacts {
  * cluster or removes a node. */
 void artifacts_hold(struct artifacts *artifacts, const struct hive_cluster_file *cluster_file);
 
-/* Copies them to a new directory in `parent` (NULL: the default), and prints where that is, or why it has
- * failed. `seed`: -1 without chaos. */
+/* Copies the logs and the recording to a new directory in `parent`, or in the default place if `parent` is
+ * NULL. Prints where they are, or why that has failed. `seed` is saved, too, unless it is -1 for a run
+ * without chaos. */
 void artifacts_keep(struct artifacts *artifacts, const struct hive_cluster_file *cluster_file,
                     const char *parent, int64_t seed);
 
-/* An unused path for the files of a run: in `parent`, or else beside the state directory, where the oldest
- * runs are removed. The caller owns it. */
+/* Returns an unused path for the files of the run `name`. The path is in `parent`. If that is NULL, it is in
+ * a directory beside `state`, from which the oldest runs are removed. The caller frees the path. */
 char *artifacts_directory(const char *state, const char *name, const char *parent);
 
 void artifacts_finish(struct artifacts *artifacts);

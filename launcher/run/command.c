@@ -47,7 +47,8 @@ void command_take_signals(struct command *command)
     struct signalfd_siginfo taken;
     assert(!command->child.has_ended); /* so the pid is still the command's */
     while (read(command->signals, &taken, sizeof taken) == sizeof taken) {
-        bool is_key = taken.ssi_signo == SIGINT && taken.ssi_code == SI_KERNEL; /* it has that already */
+        /* The command got Ctrl-C, too. */
+        bool is_key = taken.ssi_signo == SIGINT && taken.ssi_code == SI_KERNEL;
         if (taken.ssi_signo != SIGCHLD && !is_key)
             kill(command->child.process.pid, (int)taken.ssi_signo);
     }

@@ -1,4 +1,4 @@
-/* Random faults while the user's command is the only client. They are listed in the log `chaos`. */
+/* Injects random faults while the user's command is the only client. They are listed in the log `chaos`. */
 #ifndef RUN_FAULTS_H
 #define RUN_FAULTS_H
 
@@ -8,27 +8,27 @@
 
 #include "chaos/schedule.h"
 
-/* Zeroed: there are none. */
+/* A zeroed struct injects no faults. */
 struct run_faults {
     struct chaos_schedule schedule;
     FILE *log;
     struct observer *observer;
     struct injector *injector;
-    int64_t began_ms; /* monotonic */
-    size_t next;      /* in the plan */
+    int64_t began_ms; /* on the monotonic clock */
+    size_t next;      /* the index of the next fault in the plan */
 };
 
-/* Makes the plan, and prints its seed. 0, or a negative errno and a message. */
+/* Plans the faults, opens their log, and prints the seed. Returns 0, or a negative errno and a message. */
 int run_faults_init(struct run_faults *faults, const struct hive_cluster_file *cluster_file,
                     struct chaos_choice choice, struct hive_error *error);
 
-/* Starts threads. */
+/* Starts the clock of the plan and the thread that observes the cluster, and creates the injector. */
 void run_faults_start(struct run_faults *faults);
 
-/* Injects the faults that are due. Returns the milliseconds until the next one, or -1. */
+/* Injects the faults that are due. Returns the milliseconds until the next fault, or -1 if none is left. */
 int run_faults_inject(struct run_faults *faults);
 
-/* Removes all faults, and prints how many there were. */
+/* Removes all faults from the cluster, prints how many were injected, and frees the state in `faults`. */
 void run_faults_finish(struct run_faults *faults);
 
 #endif

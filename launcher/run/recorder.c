@@ -23,7 +23,7 @@ static void close_frames(struct recorder *recorder)
 
 int recorder_read(struct recorder *recorder)
 {
-    char text[65536]; /* a full pipe */
+    char text[65536]; /* the size of a full pipe */
     int count = 0;
     ssize_t bytes = read(recorder->frames, text, sizeof text);
     if (bytes <= 0)
@@ -37,7 +37,7 @@ static void await_frames(struct recorder *recorder, int count)
 {
     struct pollfd frames = {.fd = recorder->frames, .events = POLLIN};
     while (count > 0 && recorder->frames >= 0 && poll(&frames, 1, TIMEOUT_MS) > 0)
-        count -= recorder_read(recorder) > 0; /* several at once are old ones */
+        count -= recorder_read(recorder) > 0; /* several frames at once are old ones */
 }
 
 void recorder_start(struct recorder *recorder, const struct hive_cluster_file *cluster_file)
@@ -52,7 +52,7 @@ void recorder_start(struct recorder *recorder, const struct hive_cluster_file *c
     }
     char *path = hive_cluster_file_path(cluster_file, RECORDING_NAME);
     char *log = hive_cluster_file_path(cluster_file, "logs/hivetop.log");
-    unlink(path); /* of the last run of a named cluster */
+    unlink(path); /* the recording of the last run of a named cluster */
     words_add(&command, spawn_path_beside("hivetop"));
     words_copy(&command, "--cluster", cluster_file->name, "--record", path, "--no-config", "--json",
                "--interval=250ms", "--count=2147483647");

@@ -1,4 +1,5 @@
-/* A hivetop without a screen, which records the cluster into its directory. Main thread only. */
+/* Runs a hivetop without a screen, which records the cluster into its directory. Use it on the main thread
+ * only. */
 #ifndef RUN_RECORDER_H
 #define RUN_RECORDER_H
 
@@ -11,17 +12,19 @@
 
 struct recorder {
     struct hive_process hivetop;
-    /* A pipe with a line for each frame; -1: it does not run. */
+    /* The pipe on which hivetop prints a line for each frame, or -1 if hivetop does not run. */
     int frames;
 };
 
-/* Returns when the recording has begun. If it cannot, prints a warning. */
+/* Starts a hivetop that records the cluster, and waits until the recording has begun. Prints a warning if
+ * hivetop cannot be started. */
 void recorder_start(struct recorder *recorder, const struct hive_cluster_file *cluster_file);
 
-/* Call it when `frames` is readable. Returns the number of new frames. */
+/* Reads hivetop's output, and returns the number of new frames. Call it when `frames` is readable. */
 int recorder_read(struct recorder *recorder);
 
-/* `is_needed`: first lets it record the present state, and write everything. */
+/* Ends the recording hivetop. If the recording `is_needed`, first waits until hivetop has recorded the
+ * present state and written it. */
 void recorder_stop(struct recorder *recorder, bool is_needed);
 
 #endif

@@ -142,6 +142,8 @@ static int run_command(const struct run *run, const struct hive_cluster_file *cl
     return result ? hive_options_fail(HIVE_EXIT_FAILED, &error) : status;
 }
 
+/* Runs the user's command in the cluster that was started, and then stops the cluster. Returns the command's
+ * exit status. */
 static int use_cluster(const struct start *start, const char *cluster)
 {
     struct hive_error error = {0};

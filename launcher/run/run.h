@@ -1,10 +1,11 @@
-/* `launcher run`: a cluster around one command. */
+/* `launcher run` starts a cluster for the duration of one command. */
 #ifndef RUN_RUN_H
 #define RUN_RUN_H
 
 #include "hive/options.h"
 
-/* Its own options and those for starting a cluster; empty before run_options_init. */
+/* The options of `launcher run`: its own, and those for starting a cluster. The table is empty before
+ * run_options_init. */
 extern struct hive_option run_options[];
 void run_options_init(void);
 

@@ -1,4 +1,4 @@
-/* The verb env: commands for a POSIX shell. */
+/* `launcher env` prints the variables of a cluster as commands for a POSIX shell, or as JSON. */
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>

@@ -8,9 +8,10 @@
 
 int load_run(const struct hive_command *command, int argc, char **argv);
 
+/* Returns the latest figures of the cluster's write load, or zeros if the cluster does not run. */
 struct load_figures load_of(const struct hive_cluster_file *cluster_file);
 
-/* Prints nothing if it is off. */
+/* Prints a line with the figures of the cluster's write load. Prints nothing if the load is off. */
 void print_load(const struct hive_cluster_file *cluster_file);
 
 #endif

@@ -1,4 +1,5 @@
-/* The verb transfer. Like the other verbs that need a leader, it waits for an election. */
+/* `launcher transfer` moves the leadership to another node. Like the other verbs that need a leader, it waits
+ * for an election. */
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
