@@ -19,10 +19,8 @@
 /* The configuration is saved after this time without a key, since a busy disk can take long. */
 #define SAVE_MS 1000
 
-/*
- * With more than CROWD requests under way, answers are handled in groups, NAP_MS apart, because each look at
- * all connections takes time.
- */
+/* With more than CROWD requests under way, answers are handled in groups, NAP_MS apart, because each look at
+ * all connections takes time. */
 #define CROWD  8
 #define NAP_MS 5
 
@@ -71,10 +69,8 @@ static void drop_early_keys(struct live *live)
         live->is_urgent |= key == KEYS_RESIZE;
 }
 
-/*
- * Sends the last frame to the terminal. A question counts as shown once the terminal has taken a frame with
- * it. Early keys are dropped before that, because afterwards the answer may already be among them.
- */
+/* Sends the last frame to the terminal. A question counts as shown once the terminal has taken a frame with
+ * it. Early keys are dropped before that, because afterwards the answer may already be among them. */
 static void send_frame(struct live *live)
 {
     bool is_current = !live->is_urgent; /* no key was pressed since the frame was drawn */
@@ -108,10 +104,8 @@ static void show(struct live *live)
     screen_show(&live->shown);
 }
 
-/*
- * Draws a frame if one is due and the terminal has taken the one before. Returns the milliseconds until a
- * frame is due, or -1 if no frame is waiting for its time.
- */
+/* Draws a frame if one is due and the terminal has taken the one before. Returns the milliseconds until a
+ * frame is due, or -1 if no frame is waiting for its time. */
 static int show_when_due(struct live *live)
 {
     struct app *app = live->app;
@@ -168,10 +162,8 @@ static unsigned take_mouse(struct live *live)
     return reactions;
 }
 
-/*
- * Returns true if the key must be ignored because it would answer a question, but was not pressed on purpose.
- * The question stays open.
- */
+/* Returns true if the key must be ignored because it would answer a question, but was not pressed on purpose.
+ * The question stays open. */
 static bool is_accident(struct live *live, int key)
 {
     struct ui *ui = &live->app->ui;
@@ -310,9 +302,8 @@ static void take_key(struct live *live, int key)
         app_switch(app, app->ui.request.text);
 }
 
-/*
- * Handles the waiting keys for up to KEYS_MS. Returns true if the time ran out, so more keys may be waiting.
- */
+/* Handles the waiting keys for up to KEYS_MS. Returns true if the time ran out, so more keys may be
+ * waiting. */
 static bool take_keys(struct live *live)
 {
     int64_t until_ms = hive_clock_monotonic_ms() + KEYS_MS;
@@ -335,10 +326,8 @@ static void wait_for_anything(struct live *live, int timeout_ms)
         live->is_over = true; /* the terminal is gone */
 }
 
-/*
- * Shows a warning if other clusters run on this machine. The screen covers what the launcher has printed
- * about them, so the warning stays until the first key.
- */
+/* Shows a warning if other clusters run on this machine. The screen covers what the launcher has printed
+ * about them, so the warning stays until the first key. */
 static void warn_of_other_clusters(struct app *app)
 {
     char text[CLUSTERS_TEXT_BYTES];

@@ -31,11 +31,9 @@ static bool all_were_polled(const struct model *model)
     return true;
 }
 
-/*
- * Returns HIVE_EXIT_OK if the cluster is well or the options do not require that; otherwise sets `error` and
+/* Returns HIVE_EXIT_OK if the cluster is well or the options do not require that; otherwise sets `error` and
  * returns HIVE_EXIT_CONFLICT. A start or a change under way is awaited, but is no failure if `is_final`:
- * monitoring would otherwise report each update and each backup.
- */
+ * monitoring would otherwise report each update and each backup. */
 static enum hive_exit check_well(const struct model *model, const struct app_options *options, bool is_final,
                                  struct hive_error *error)
 {
@@ -52,10 +50,8 @@ static enum hive_exit check_well(const struct model *model, const struct app_opt
     return HIVE_EXIT_CONFLICT;
 }
 
-/*
- * Returns true if further polls may supply what is missing: a login is under way, a member is catching up, or
- * the leader may still receive from nodes that do not answer hivetop.
- */
+/* Returns true if further polls may supply what is missing: a login is under way, a member is catching up, or
+ * the leader may still receive from nodes that do not answer hivetop. */
 static bool expects_evidence(const struct model *model, const struct summary *summary)
 {
     for (size_t i = 0; i < model->queen_count; i++) {
@@ -143,10 +139,8 @@ static void wait_for_next_frame(struct app *app)
     }
 }
 
-/*
- * Returns true and sets `error` if the checks have found a safety violation. Scripts see that in the exit
- * status.
- */
+/* Returns true and sets `error` if the checks have found a safety violation. Scripts see that in the exit
+ * status. */
 static bool is_broken(const struct app *app, struct hive_error *error)
 {
     const struct checks *checks = &playback_model(&app->playback)->checks;

@@ -85,10 +85,8 @@ static void send_request(struct pending_write *write)
     hive_http_client_start(poller->client, &request, take_answer, write);
 }
 
-/*
- * Returns the value for the next write: one more than the highest in the story. The queens also report the
- * writes of other dashboards, so a number is not used twice.
- */
+/* Returns the value for the next write: one more than the highest in the story. The queens also report the
+ * writes of other dashboards, so a number is not used twice. */
 static uint64_t next_value(const struct hive_story *story)
 {
     uint64_t value = 0;

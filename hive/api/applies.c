@@ -1,8 +1,6 @@
-/*
- * POST /applies: the leader's list of the recent runs of hive apply, from which these runs find out about
+/* POST /applies: the leader's list of the recent runs of hive apply, from which these runs find out about
  * each other. The leader only numbers the runs and keeps their last reports, in memory.
- * cli/applications/runs.c has the overview, and the rules that the runs follow.
- */
+ * cli/applications/runs.c has the overview, and the rules that the runs follow. */
 #include "api/answer.h"
 #include "api/routes.h"
 #include "base/json.h"
@@ -19,11 +17,9 @@ static double number_in(const cJSON *report, const char *name)
     return cJSON_GetNumberValue(hive_json_find(report, name));
 }
 
-/*
- * Returns a new array of the reports that matter to the run that sent `own`: those of later runs of its
+/* Returns a new array of the reports that matter to the run that sent `own`: those of later runs of its
  * application, and those of earlier runs that are not silent. Removes the run's own previous report from
- * `reports`.
- */
+ * `reports`. */
 static cJSON *collect_others(cJSON *reports, const cJSON *own, double now_ms)
 {
     cJSON *others = cJSON_CreateArray();
@@ -44,10 +40,8 @@ static cJSON *collect_others(cJSON *reports, const cJSON *own, double now_ms)
     return others;
 }
 
-/*
- * Adds the report of a run of hive apply to the leader's list, which takes it over. Answers with the run's
- * number and the reports of the other runs.
- */
+/* Adds the report of a run of hive apply to the leader's list, which takes it over. Answers with the run's
+ * number and the reports of the other runs. */
 static void take_report(struct hive_request *request, struct node *node, cJSON *report)
 {
     struct applies *applies = &node->applies;

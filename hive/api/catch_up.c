@@ -1,7 +1,5 @@
-/*
- * Linearizable reads on a follower; see catch_up.h. The request for the leader's index is signed with the
- * client's own key, like all forwarded requests (forward.c).
- */
+/* Linearizable reads on a follower; see catch_up.h. The request for the leader's index is signed with the
+ * client's own key, like all forwarded requests (forward.c). */
 #include "api/catch_up.h"
 
 #include "api/answer.h"
@@ -18,9 +16,8 @@ struct catching_up {
     struct hive_problem refusal;
 };
 
-/*
- * Sends a request to the leader, signed with `key` unless that is NULL. `done` gets the response and `state`.
- */
+/* Sends a request to the leader, signed with `key` unless that is NULL. `done` gets the response and
+ * `state`. */
 static void ask(struct catching_up *state, const char *method, const char *target, const char *key,
                 hive_http_done *done)
 {
@@ -53,11 +50,9 @@ static void on_applied(const struct queen_answer *answer, void *context)
     finish(state, answer->outcome == QUEEN_DONE ? CATCH_UP_DONE : CATCH_UP_BEHIND);
 }
 
-/*
- * Handles the leader's answer to /healthz, which was requested because the leader refused the client's key.
+/* Handles the leader's answer to /healthz, which was requested because the leader refused the client's key.
  * Version 0.3.0 refuses all signatures, so it is reported as an old leader. If a later version refuses, the
- * two queens accept different tokens, and the client gets a 503.
- */
+ * two queens accept different tokens, and the client gets a 503. */
 static void on_health(struct hive_http_response *response, void *context)
 {
     struct catching_up *state = context;

@@ -1,7 +1,5 @@
-/*
- * Linearizable reads on a follower, for answers that are too long to be forwarded. The follower requests the
- * leader's index, and waits until it has applied that entry. All of it runs on the thread of the loop.
- */
+/* Linearizable reads on a follower, for answers that are too long to be forwarded. The follower requests the
+ * leader's index, and waits until it has applied that entry. All of it runs on the thread of the loop. */
 #ifndef API_CATCH_UP_H
 #define API_CATCH_UP_H
 
@@ -26,17 +24,13 @@ struct catch_up_query {
     /* A request that the client may make, and whose ETag is the leader's index. */
     const char *method, *target;
     int64_t timeout_ms;
-    /*
-     * The callback that answers the client. It is not called if this queen is stopping, or if the leader
-     * refuses the client's key, since the client has then been answered.
-     */
+    /* The callback that answers the client. It is not called if this queen is stopping, or if the leader
+     * refuses the client's key, since the client has then been answered. */
     void (*done)(struct hive_request *request, const struct catch_up_result *result);
 };
 
-/*
- * Requests the index of the leader at the address `leader`, waits until this queen has applied that entry,
- * and then calls `query->done`. Neither `leader` nor `query` is needed after the call.
- */
+/* Requests the index of the leader at the address `leader`, waits until this queen has applied that entry,
+ * and then calls `query->done`. Neither `leader` nor `query` is needed after the call. */
 void catch_up(struct hive_request *request, const char *leader, const struct catch_up_query *query);
 
 #endif

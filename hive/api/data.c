@@ -1,7 +1,5 @@
-/*
- * GET /data and GET /data/NAME: where the data of services is, and in which condition. See state/data.c for
- * the terms.
- */
+/* GET /data and GET /data/NAME: where the data of services is, and in which condition. See state/data.c for
+ * the terms. */
 #include "api/data.h"
 
 #include "api/routes.h"
@@ -24,10 +22,8 @@ static void add_text_or_null(cJSON *json, const char *name, const char *text)
     cJSON_AddItemToObject(json, name, *text ? cJSON_CreateString(text) : cJSON_CreateNull());
 }
 
-/*
- * Returns a new JSON object with the fields that current data and other copies have in common, such as name,
- * directory, drone and size. `drone` may be NULL.
- */
+/* Returns a new JSON object with the fields that current data and other copies have in common, such as name,
+ * directory, drone and size. `drone` may be NULL. */
 static cJSON *describe_folder(const struct fsm *fsm, const struct fsm_data *data,
                               const struct live_drone *drone, enum data_condition condition)
 {
@@ -54,11 +50,9 @@ static cJSON *describe_folder(const struct fsm *fsm, const struct fsm_data *data
     return json;
 }
 
-/*
- * Returns true if the data was adopted on a drone that stopped answering before it marked the copy, and the
+/* Returns true if the data was adopted on a drone that stopped answering before it marked the copy, and the
  * data is not busy. A new leader doubts all drones, so it gives each as much time to answer as if the drone
- * had fallen silent.
- */
+ * had fallen silent. */
 static bool is_stranded(const struct scheduler *scheduler, const struct data_place *place)
 {
     const struct live_drone *home = drone_health_find(scheduler->health, place->data->drone);
@@ -120,10 +114,8 @@ static void add_other_copies(const struct scheduler *scheduler, const struct liv
     }
 }
 
-/*
- * Returns the first data after the one that `word` names, for the next page of a listing, or NULL. A word
- * without an application skips all data of that name, whatever its application is.
- */
+/* Returns the first data after the one that `word` names, for the next page of a listing, or NULL. A word
+ * without an application skips all data of that name, whatever its application is. */
 static const struct fsm_data *first_after(const struct fsm *fsm, const char *word)
 {
     const struct fsm_data_owner last = fsm_data_owner_parse(fsm_bytes_of(word));
@@ -133,10 +125,8 @@ static const struct fsm_data *first_after(const struct fsm *fsm, const char *wor
     return data;
 }
 
-/*
- * Returns true if a service of the same name in `application` would start on a copy of `data` without a
- * question.
- */
+/* Returns true if a service of the same name in `application` would start on a copy of `data` without a
+ * question. */
 static bool is_inherited(const struct fsm *fsm, const struct fsm_data *data, const char *application)
 {
     struct fsm_data_owner heir = data->owner;

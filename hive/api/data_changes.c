@@ -1,7 +1,5 @@
-/*
- * The requests that change data on a queen: they delete, abandon, hold and adopt it. See state/data.c for the
- * terms.
- */
+/* The requests that change data on a queen: they delete, abandon, hold and adopt it. See state/data.c for the
+ * terms. */
 #include <errno.h>
 
 #include "api/data.h"
@@ -94,10 +92,8 @@ static const struct hive_json_field adoption_fields[] = {
     {0},
 };
 
-/*
- * Parses the body of a hold or an adoption into `change`, and sets the key, the condition and the time to
- * live of `command`. Answers and returns false if the request is not valid.
- */
+/* Parses the body of a hold or an adoption into `change`, and sets the key, the condition and the time to
+ * live of `command`. Answers and returns false if the request is not valid. */
 static bool read_change(struct hive_request *request, const struct hive_json_field *fields,
                         struct change *change, struct fsm_command *command)
 {
@@ -145,11 +141,9 @@ void handle_hold_data(struct hive_request *request, void *context)
 
 /* ---- adoption ---- */
 
-/*
- * Returns the drone that has `word` as its name, address or host name. Answers with an error and returns NULL
+/* Returns the drone that has `word` as its name, address or host name. Answers with an error and returns NULL
  * if there is no such single drone, or if its copies are not known. `is_vouched` means that the client has
- * just made the copy there, so a drone that seems to keep no data was upgraded after its last heartbeat.
- */
+ * just made the copy there, so a drone that seems to keep no data was upgraded after its last heartbeat. */
 static const struct live_drone *find_drone(struct hive_request *request, const struct scheduler *scheduler,
                                            const char *word, bool is_vouched)
 {
@@ -181,10 +175,9 @@ static const struct live_drone *find_drone(struct hive_request *request, const s
     return NULL;
 }
 
-/*
- * Returns the drone's copy in `directory`. If `directory` is empty, returns the drone's only copy that can
- * belong to the owner `word`. Answers with an error and returns NULL unless there is exactly one such copy.
- */
+/* Returns the drone's copy in `directory`. If `directory` is empty, returns the drone's only copy that can
+ * belong to the owner `word`. Answers with an error and returns NULL unless there is exactly one such
+ * copy. */
 static const struct data_copy *find_copy(struct hive_request *request, const struct live_drone *drone,
                                          const char *directory, const char *word)
 {
@@ -212,18 +205,16 @@ static const struct data_copy *find_copy(struct hive_request *request, const str
     return count == 1 ? found : NULL;
 }
 
-/*
- * Returns true if the name of data ends with a slot, as in "db.1". No task could use data of any other name.
- */
+/* Returns true if the name of data ends with a slot, as in "db.1". No task could use data of any other
+ * name. */
 static bool has_slot(const char *name)
 {
     const char *dot = strrchr(name, '.');
     return dot && dot[1] > '0' && !dot[1 + strspn(dot + 1, "0123456789")];
 }
 
-/*
- * Handles a request to adopt a copy on the leader: finds the owner, drone and copy, and proposes the command.
- */
+/* Handles a request to adopt a copy on the leader: finds the owner, drone and copy, and proposes the
+ * command. */
 static void adopt(struct hive_request *request, const struct node *node, const struct scheduler *scheduler)
 {
     struct fsm_command command = {0};

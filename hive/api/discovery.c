@@ -110,11 +110,9 @@ static bool add_service(const struct fsm_task *task, void *context)
 /* Adds one port of a service to a document in another format. */
 typedef void convert_port(cJSON *document, const char *service, const cJSON *port);
 
-/*
- * Adds one port of a service to Traefik's configuration, as a load balancer over its endpoints. It adds no
+/* Adds one port of a service to Traefik's configuration, as a load balancer over its endpoints. It adds no
  * routers, since what is exposed is the user's decision. Sections are created only as needed, because Traefik
- * refuses empty ones.
- */
+ * refuses empty ones. */
 static void add_for_traefik(cJSON *document, const char *service, const cJSON *port)
 {
     char *name = hive_format("%s-%s", service, port->string);
@@ -140,11 +138,9 @@ static void add_for_prometheus(cJSON *document, const char *service, const cJSON
     }
 }
 
-/*
- * Adds each service that is listed as APPLICATION/NAME to Traefik's configuration under its name alone, too.
+/* Adds each service that is listed as APPLICATION/NAME to Traefik's configuration under its name alone, too.
  * If several have a name, the oldest gets it, so that a router does not lose its service when another
- * application adds one of that name.
- */
+ * application adds one of that name. */
 static void add_short_names(cJSON *document, const cJSON *services)
 {
     cJSON *taken = cJSON_CreateObject();
@@ -160,10 +156,8 @@ static void add_short_names(cJSON *document, const cJSON *services)
     cJSON_Delete(taken);
 }
 
-/*
- * Answers with the list of services, written into the empty `document`, which it takes over. `convert` adds
- * each port in another format; if it is NULL, the answer has Hive's own format.
- */
+/* Answers with the list of services, written into the empty `document`, which it takes over. `convert` adds
+ * each port in another format; if it is NULL, the answer has Hive's own format. */
 static void reply(struct hive_request *request, const struct queen_answer *answer, cJSON *document,
                   convert_port *convert)
 {

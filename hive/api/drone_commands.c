@@ -50,14 +50,12 @@ static void on_answer(struct hive_http_response *response, void *context)
     free(passed);
 }
 
-/*
- * Forwards the request's JSON to the server of the command `name` in the task's directory, and relays the
+/* Forwards the request's JSON to the server of the command `name` in the task's directory, and relays the
  * answer when it arrives. Returns 0, or a negative errno without having answered.
  *
  * The socket is reached through a descriptor of its folder, since the whole path can be too long for a
  * socket. The connection is not kept, because that short path will lead to another command once the
- * descriptor is reused.
- */
+ * descriptor is reused. */
 static int pass_on(struct hive_request *request, const char *directory, const char *name, const cJSON *json)
 {
     struct node *node = hive_request_context(request);
@@ -104,10 +102,8 @@ static int check_request(const cJSON *json, const char *name, struct hive_error 
     return hive_json_check_names(json, "the body", known, error);
 }
 
-/*
- * Starts the command `name` if the request has "argv", and otherwise forwards the request to that command.
- * Returns 0, or a negative errno without having answered.
- */
+/* Starts the command `name` if the request has "argv", and otherwise forwards the request to that command.
+ * Returns 0, or a negative errno without having answered. */
 static int serve(struct hive_request *request, const char *directory, const char *name, const cJSON *json)
 {
     static const char done[] = "{\"served\":true}";

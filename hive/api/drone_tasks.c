@@ -59,10 +59,8 @@ static void reply_refusal(struct hive_request *request, int code, const char *de
                                refusal->detail ? refusal->detail : detail);
 }
 
-/*
- * Answers the waiting request in `context` with the state of its task, or with the drone's refusal, and frees
- * `context`. It may be called on any thread.
- */
+/* Answers the waiting request in `context` with the state of its task, or with the drone's refusal, and frees
+ * `context`. It may be called on any thread. */
 static void reply_outcome(const struct task_answer *answer, void *context)
 {
     struct do_task *pending = context;
@@ -95,10 +93,8 @@ static void reply_outcome(const struct task_answer *answer, void *context)
     free(pending);
 }
 
-/*
- * Reads the cluster and the term of the leader that has sent an order, if the order has them. Returns 0, or
- * -EINVAL and a message.
- */
+/* Reads the cluster and the term of the leader that has sent an order, if the order has them. Returns 0, or
+ * -EINVAL and a message. */
 static int parse_leadership(const cJSON *json, struct task_order *order, struct hive_error *error)
 {
     int64_t term = 0;
@@ -110,10 +106,8 @@ static int parse_leadership(const cJSON *json, struct task_order *order, struct 
     return 0;
 }
 
-/*
- * Reads the order to start a task from `json`. The order's strings belong to `json`, but its description is
- * detached from `json`. Returns 0, or -EINVAL or -ENOENT and a message.
- */
+/* Reads the order to start a task from `json`. The order's strings belong to `json`, but its description is
+ * detached from `json`. Returns 0, or -EINVAL or -ENOENT and a message. */
 static int parse_order(cJSON *json, struct task_order *order, struct hive_error *error)
 {
     const cJSON *spec;
@@ -176,10 +170,8 @@ static struct do_task *new_pending(struct hive_request *request, const char *id)
     return pending;
 }
 
-/*
- * Returns true if the request carries the cluster's token as its bearer token, and not a drone's key or a
- * signature. The server must have admitted the request.
- */
+/* Returns true if the request carries the cluster's token as its bearer token, and not a drone's key or a
+ * signature. The server must have admitted the request. */
 static bool bears_cluster_token(struct hive_request *request)
 {
     char name[HIVE_NAME_BYTES];
@@ -187,20 +179,16 @@ static bool bears_cluster_token(struct hive_request *request)
     return !hive_request_signature(request) && !hive_drone_key_name(authorization + strlen("Bearer "), name);
 }
 
-/*
- * Returns true if the request has proved only this drone's key in a cluster with TLS. That key proves little,
- * since the token to join yields the key of any free name.
- */
+/* Returns true if the request has proved only this drone's key in a cluster with TLS. That key proves little,
+ * since the token to join yields the key of any free name. */
 static bool needs_more_proof(struct hive_request *request)
 {
     return hive_tls_files() && hive_request_key(request) && !bears_cluster_token(request);
 }
 
-/*
- * Returns true if the sender may give orders to this drone. Otherwise answers 403 and returns false. It is
+/* Returns true if the sender may give orders to this drone. Otherwise answers 403 and returns false. It is
  * for orders on routes that clients also call on a queen, since the guard of such a route asks for no
- * certificate.
- */
+ * certificate. */
 static bool check_sender_of_order(struct hive_request *request)
 {
     if (!needs_more_proof(request) || access_has_queen_certificate(request))
@@ -434,10 +422,8 @@ void handle_get_output(struct hive_request *request, void *context)
     free(directory);
 }
 
-/*
- * Reads a part of a task's standard input from the request's body into `part`, and its offset into `*from`.
- * An empty object leaves both unchanged. Returns 0, or -EINVAL and a message.
- */
+/* Reads a part of a task's standard input from the request's body into `part`, and its offset into `*from`.
+ * An empty object leaves both unchanged. Returns 0, or -EINVAL and a message. */
 static int parse_input(struct hive_request *request, int64_t *from, struct hive_buffer *part,
                        struct hive_error *error)
 {
@@ -451,10 +437,8 @@ static int parse_input(struct hive_request *request, int64_t *from, struct hive_
     return is_wrong ? -EINVAL : 0;
 }
 
-/*
- * Renews the client's attachment to the task in `directory`, stores the part of its input unless `from` is
- * negative, and answers the request.
- */
+/* Renews the client's attachment to the task in `directory`, stores the part of its input unless `from` is
+ * negative, and answers the request. */
 static void store_input(struct hive_request *request, const char *directory, int64_t from,
                         const struct hive_buffer *part)
 {

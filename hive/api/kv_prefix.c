@@ -47,11 +47,9 @@ static bool has_other_parameter(const struct hive_request *request)
     return false;
 }
 
-/*
- * Returns what is wrong with a request to delete keys by prefix, or NULL if the request is valid. Parameters
+/* Returns what is wrong with a request to delete keys by prefix, or NULL if the request is valid. Parameters
  * and headers that would restrict other requests are refused, since ignoring them would delete more than was
- * meant.
- */
+ * meant. */
 static const char *find_mistake(struct hive_request *request, const char *prefix, bool all,
                                 size_t after_bytes)
 {

@@ -6,10 +6,8 @@
 
 #include "client/health.h"
 
-/*
- * Returns the index of the first log entry from `low` on that has the same term as `entry`. The bisection
- * works because the terms of a log never decrease.
- */
+/* Returns the index of the first log entry from `low` on that has the same term as `entry`. The bisection
+ * works because the terms of a log never decrease. */
 static raft_index first_of_term(const struct queen *queen, raft_index low, const struct raft_entry *entry)
 {
     for (raft_index high = entry->index; low < high;) {

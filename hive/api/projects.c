@@ -46,10 +46,8 @@ static void answer_unknown(struct hive_request *request)
         "no such project or piece: it was not uploaded, or was freed as no task needed it");
 }
 
-/*
- * Reads the number of a piece from the request's path. Answers 404 and returns false if the project's index
- * has no such piece.
- */
+/* Reads the number of a piece from the request's path. Answers 404 and returns false if the project's index
+ * has no such piece. */
 static bool read_number(struct hive_request *request, struct fsm_bytes index, size_t *number)
 {
     int64_t parsed = 0;
@@ -64,10 +62,8 @@ static bool read_number(struct hive_request *request, struct fsm_bytes index, si
 
 /* ---- uploads ---- */
 
-/*
- * Appends the request's body to `content`, decrypted if the query has "sealed". Answers with an error and
- * returns false if that flag is not valid, or the body was encrypted with another key.
- */
+/* Appends the request's body to `content`, decrypted if the query has "sealed". Answers with an error and
+ * returns false if that flag is not valid, or the body was encrypted with another key. */
 static bool read_body(struct hive_request *request, struct hive_buffer *content)
 {
     size_t bytes;
@@ -84,10 +80,8 @@ static bool read_body(struct hive_request *request, struct hive_buffer *content)
     return true;
 }
 
-/*
- * Starts to free unused projects so that the store gets room for `bytes`. If any is being freed, answers that
- * the queen is busy, so that the client repeats its request, and returns true.
- */
+/* Starts to free unused projects so that the store gets room for `bytes`. If any is being freed, answers that
+ * the queen is busy, so that the client repeats its request, and returns true. */
 static bool answer_if_making_room(struct hive_request *request, int64_t bytes)
 {
     const struct node *node = hive_request_context(request);
@@ -95,12 +89,10 @@ static bool answer_if_making_room(struct hive_request *request, int64_t bytes)
            answer_unless_done(request, &(struct queen_answer){.outcome = QUEEN_BUSY});
 }
 
-/*
- * Answers with an error and returns true unless the proposed part of an upload was applied. If the store was
+/* Answers with an error and returns true unless the proposed part of an upload was applied. If the store was
  * full and a project can be freed, frees it and answers that the queen is busy, so that the client retries.
  * Old revisions give up their files only at this point, since the size of compressed pieces is not known
- * before.
- */
+ * before. */
 static bool answer_unless_stored(struct hive_request *request, const struct queen_answer *answer)
 {
     const struct node *node = hive_request_context(request);
@@ -179,10 +171,8 @@ static void on_stored(const struct queen_answer *answer, void *context)
     answer_json(request, 200, "{\"result\":\"OK\"}");
 }
 
-/*
- * Checks an uploaded piece against its project's index, and proposes to store it. A wrong piece would spoil
- * every later project that has its hash.
- */
+/* Checks an uploaded piece against its project's index, and proposes to store it. A wrong piece would spoil
+ * every later project that has its hash. */
 static void store_piece(const struct queen_answer *answer, void *context)
 {
     struct hive_request *request = context;
@@ -242,10 +232,8 @@ static bool awaits_files(const struct fsm_task *task)
     return task->state == FSM_TASK_ASSIGNED && !task->is_unready && fsm_project_of(task->spec).size;
 }
 
-/*
- * If a long fetch of files is under way for the task, writes its progress to the explanation in `context` and
- * returns false to end the visit. Otherwise returns true.
- */
+/* If a long fetch of files is under way for the task, writes its progress to the explanation in `context` and
+ * returns false to end the visit. Otherwise returns true. */
 static bool look_for_fetch(const struct fsm_task *task, void *context)
 {
     struct project_fetches *fetches = context;
@@ -278,10 +266,8 @@ static bool has_project(const struct fsm_task *task, struct fsm_bytes wanted)
     return own.size == wanted.size && memcmp(own.data, wanted.data, own.size) == 0;
 }
 
-/*
- * Returns true if the task named in the query is on the drone that has signed the request, and uses the
- * requested project. For an instance with data, the project of its service counts, too. Fills in `task`.
- */
+/* Returns true if the task named in the query is on the drone that has signed the request, and uses the
+ * requested project. For an instance with data, the project of its service counts, too. Fills in `task`. */
 static bool find_own_task(const struct hive_request *request, const struct fsm *fsm, struct fsm_task *task)
 {
     const char *id = hive_request_query(request, "task"), *name = hive_request_drone(request);

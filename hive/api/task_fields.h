@@ -8,13 +8,11 @@
 #include "hive/error.h"
 #include "hive/server.h"
 
-/*
- * Decrypts the member "sealed" of `json`, if there is one, and replaces it by the members that it contains,
+/* Decrypts the member "sealed" of `json`, if there is one, and replaces it by the members that it contains,
  * such as "exec" or "container". Returns 0, or a negative errno and a message.
  *
  * Programs and their environments can contain secrets. If a node has died, another program may listen on its
- * port and receive its requests. So Hive encrypts these fields with the key that signs the request.
- */
+ * port and receive its requests. So Hive encrypts these fields with the key that signs the request. */
 int task_fields_unseal(const struct hive_request *request, cJSON *json, struct hive_error *error);
 
 /* Appends the JSON fields "exit_code" and "signal" of a program. Each is null if the program has none. */

@@ -35,10 +35,8 @@ static char *describe_work(const struct fsm_task *task)
     return hive_buffer_take(&line);
 }
 
-/*
- * Returns the time on the wall clock at which a task that waits for its restart runs again, or 0 if it does
- * not wait. This is the only time of a task that lies in the future.
- */
+/* Returns the time on the wall clock at which a task that waits for its restart runs again, or 0 if it does
+ * not wait. This is the only time of a task that lies in the future. */
 static int64_t restart_time(const struct fsm_task *task, const struct answer_clock *clock)
 {
     int64_t time_ms = task->not_before_ms + clock->ahead_ms;
@@ -114,9 +112,8 @@ static void fill_instance(struct hive_task *document, const struct fsm *fsm, con
         fsm_task_get(fsm, task->service, &service) && task->changed_index != service.changed_index;
 }
 
-/*
- * Fills in the fields of a schedule's document. The document points into `run_id` and `problem` afterwards.
- */
+/* Fills in the fields of a schedule's document. The document points into `run_id` and `problem`
+ * afterwards. */
 static void fill_schedule(struct hive_task *document, const struct fsm *fsm, const struct fsm_task *task,
                           const struct answer_clock *clock, char run_id[HIVE_ID_BYTES],
                           struct hive_error *problem)
@@ -150,9 +147,8 @@ static bool add_usage(const struct fsm_task *task, void *context)
     return true;
 }
 
-/*
- * Returns the resources that a task or a service's instances use, as a new JSON object, or NULL if unknown.
- */
+/* Returns the resources that a task or a service's instances use, as a new JSON object, or NULL if
+ * unknown. */
 static cJSON *usage_of(const struct node *node, const struct fsm *fsm, const struct fsm_task *task)
 {
     struct usage_sum sum = {.controller = node->controller};
@@ -163,10 +159,8 @@ static cJSON *usage_of(const struct node *node, const struct fsm *fsm, const str
     return sum.usage.has_cpu ? hive_usage_json(&sum.usage) : NULL;
 }
 
-/*
- * Appends the JSON fields of a task, without braces. `document` must already have the fields that are not in
- * the replicated state; see observe.
- */
+/* Appends the JSON fields of a task, without braces. `document` must already have the fields that are not in
+ * the replicated state; see observe. */
 static void append_task(struct hive_buffer *json, const struct node *node, const struct fsm *fsm,
                         const struct fsm_task *task, const struct answer_clock *clock,
                         struct hive_task document)
@@ -299,10 +293,8 @@ static const char *explain_waiting(const struct node *node, const struct fsm_tas
     return is_container ? "its container has not started yet: perhaps the image is being pulled" : NULL;
 }
 
-/*
- * Returns a document with the fields of a task that only the leader knows, such as its progress and
- * shortfall. `must_explain` adds why the task waits. The document points into `progress`.
- */
+/* Returns a document with the fields of a task that only the leader knows, such as its progress and
+ * shortfall. `must_explain` adds why the task waits. The document points into `progress`. */
 static struct hive_task observe(const struct node *node, const struct fsm_task *task,
                                 const struct answer_clock *clock, bool must_explain,
                                 struct service_progress *progress)

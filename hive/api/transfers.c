@@ -16,10 +16,8 @@
 
 #define PIPE_POLL_MS 2 /* the interval of checks for more output if tar is slower than the client */
 
-/*
- * Returns the set of this drone's transfers. Answers with an error and returns NULL if the node keeps no
- * data, or the request lacks the pass that it needs.
- */
+/* Returns the set of this drone's transfers. Answers with an error and returns NULL if the node keeps no
+ * data, or the request lacks the pass that it needs. */
 static struct transfers *find_all(struct hive_request *request, const struct node *node)
 {
     struct transfers *transfers = node->drone ? drone_transfers(node->drone) : NULL;
@@ -165,10 +163,8 @@ void handle_get_archive(struct hive_request *request, void *context)
     hive_request_reply_stream(request, 200, "application/octet-stream", &source, &download->stream);
 }
 
-/*
- * Reads a part of an archive and its offset from the request, and decrypts the part if the request is signed.
- * Returns 0, or a negative errno and a message.
- */
+/* Reads a part of an archive and its offset from the request, and decrypts the part if the request is signed.
+ * Returns 0, or a negative errno and a message. */
 static int read_part(const struct hive_request *request, struct transfer_part *part, struct hive_error *error)
 {
     size_t bytes;

@@ -1,7 +1,5 @@
-/*
- * Measures what this node uses. A timer takes the readings, so that a rate covers the same time however often
- * it is requested.
- */
+/* Measures what this node uses. A timer takes the readings, so that a rate covers the same time however often
+ * it is requested. */
 #include "api/usage.h"
 
 #include "base/cpu_time.h"

@@ -85,10 +85,8 @@ static bool add_event(const struct watch_event *event, void *context)
     return true;
 }
 
-/*
- * Moves the waiting page of a listing into the text for the client, and ends the listing after its last page.
- * The keys before the page must be up to date with the page's index.
- */
+/* Moves the waiting page of a listing into the text for the client, and ends the listing after its last page.
+ * The keys before the page must be up to date with the page's index. */
 static void send_page(struct watch_feed *feed)
 {
     hive_buffer_append(&feed->text, feed->page.data, feed->page.size);

@@ -20,10 +20,8 @@ void cli_add_ending_signals(sigset_t *signals)
                                  SIGTSTP, SIGTTIN, SIGTTOU, SIGURG,  SIGWINCH};
     for (int number = 1; number <= SIGRTMAX; number++) {
         struct sigaction action;
-        /*
-         * A signal that is ignored, as under nohup or in the background of a script, must not be blocked: it
-         * would then be queued although it is ignored.
-         */
+        /* A signal that is ignored, as under nohup or in the background of a script, must not be blocked: it
+         * would then be queued although it is ignored. */
         bool is_ending = sigaction(number, NULL, &action) == 0 && action.sa_handler == SIG_DFL;
         for (size_t i = 0; i < sizeof others / sizeof *others; i++)
             is_ending &= number != others[i];

@@ -15,12 +15,10 @@ static bool has_field(const cJSON *object, const char *name, const char *text)
            (!text || (cJSON_IsString(field) && strcmp(field->valuestring, text) == 0));
 }
 
-/*
- * Returns true if the text is safe to offer as a completion. Keys and names come from others, and bash
+/* Returns true if the text is safe to offer as a completion. Keys and names come from others, and bash
  * inserts an offer without quotes: with "$(…)" in it, the next Enter would run a command. A leading '-' would
  * make an option, and the completion scripts interpret a leading ':'. Most letters of other languages are
- * allowed, but no control characters (which begin with 0xc2).
- */
+ * allowed, but no control characters (which begin with 0xc2). */
 static bool is_plain_word(const char *text)
 {
     const char *at = text;

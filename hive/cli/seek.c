@@ -48,10 +48,8 @@ void cli_survey_explain(const struct survey *status, char reason[CLI_REASON_BYTE
     }
 }
 
-/*
- * Returns the next queen in round-robin order that has answered and is as `wanted`, or NULL. If a queen with
- * a leader is wanted, one that reports a problem comes last, since it may be unable to catch up.
- */
+/* Returns the next queen in round-robin order that has answered and is as `wanted`, or NULL. If a queen with
+ * a leader is wanted, one that reports a problem comes last, since it may be unable to catch up. */
 static const struct survey_node *find_next(const struct cli_seek *seek, const struct survey *status,
                                            enum cli_wanted wanted)
 {

@@ -1,7 +1,5 @@
-/*
- * Reads files of environment variables. Expansion follows Docker Compose, and
- * tests/system/tasks/test_env_files.py compares the two.
- */
+/* Reads files of environment variables. Expansion follows Docker Compose, and
+ * tests/system/tasks/test_env_files.py compares the two. */
 #include "description/env_file.h"
 
 #include <ctype.h>
@@ -44,10 +42,8 @@ static size_t name_bytes(const char *text)
     return isdigit((unsigned char)*text) ? 0 : strspn(text, NAME_CHARACTERS);
 }
 
-/*
- * Returns the value of the variable whose name begins `text`, or NULL if it is not set. As in Compose, the
- * environment of this process takes precedence over the variables read so far.
- */
+/* Returns the value of the variable whose name begins `text`, or NULL if it is not set. As in Compose, the
+ * environment of this process takes precedence over the variables read so far. */
 static const char *look_up(const struct parser *parser, const char *text)
 {
     char *name = hive_memdup(text, name_bytes(text));
@@ -58,10 +54,8 @@ static const char *look_up(const struct parser *parser, const char *text)
     return value;
 }
 
-/*
- * Returns true if `text` begins with the name of a variable that only the drone can replace: HIVE_DATA, or a
- * PORT_ variable that is not set here.
- */
+/* Returns true if `text` begins with the name of a variable that only the drone can replace: HIVE_DATA, or a
+ * PORT_ variable that is not set here. */
 static bool is_for_drone(const struct parser *parser, const char *text)
 {
     size_t bytes = name_bytes(text);
@@ -84,7 +78,9 @@ static bool is_reference(const struct parser *parser, const char *at)
 
 /* ---- ports ---- */
 
-/* Records the $PORT_NAME that begins at `at`, if there is one, as a plain port of the present value. */
+/* If the text at `at` begins with a reference of the form $PORT_NAME, appends that reference to
+ * `parser->plain`. That buffer collects the references which can give the program a port, instead of only
+ * referring to one that it has. */
 static void note_port(struct parser *parser, const char *at)
 {
     if (strncmp(at, "$PORT_", strlen("$PORT_")) == 0)
@@ -154,11 +150,9 @@ static const char *find_closing_brace(const char *at, const char *end)
     return NULL;
 }
 
-/*
- * Expands the text between the braces of ${...}, from `name` to `end`, and appends the result to the parser's
+/* Expands the text between the braces of ${...}, from `name` to `end`, and appends the result to the parser's
  * value. The text is NAME, or NAME followed by an optional ':', one of "-+?", and another text. Returns 0, or
- * -EINVAL and a message.
- */
+ * -EINVAL and a message. */
 static int expand_braces(struct parser *parser, const char *name, const char *end, int depth)
 {
     int bytes = (int)name_bytes(name);
@@ -179,10 +173,8 @@ static int expand_braces(struct parser *parser, const char *name, const char *en
     return 0;
 }
 
-/*
- * Appends the text from `at` to `end` to the parser's value, with escapes and variables replaced. Returns 0,
- * or -EINVAL and a message.
- */
+/* Appends the text from `at` to `end` to the parser's value, with escapes and variables replaced. Returns 0,
+ * or -EINVAL and a message. */
 static int expand(struct parser *parser, const char *at, const char *end, int depth)
 {
     if (depth > DEPTH)
@@ -267,10 +259,8 @@ static void compare_margins(const struct parser *parser)
         warn(parser, "has unusual blanks around its value: remove them, or put the value in quotes");
 }
 
-/*
- * Returns true if the content has a carriage return that is no part of a CRLF. One that is followed by a NUL
- * does not count, since that is normal in UTF-16.
- */
+/* Returns true if the content has a carriage return that is no part of a CRLF. One that is followed by a NUL
+ * does not count, since that is normal in UTF-16. */
 static bool has_lone_carriage_return(const struct hive_buffer *content)
 {
     for (size_t i = 1; i < content->size; i++)
@@ -281,10 +271,8 @@ static bool has_lone_carriage_return(const struct hive_buffer *content)
 
 /* ---- the file ---- */
 
-/*
- * Reads the next assignment into the parser, and warns of a comment that begins with ';'. Returns a positive
- * number if there was an assignment, 0 at the end of the file, or a negative errno.
- */
+/* Reads the next assignment into the parser, and warns of a comment that begins with ';'. Returns a positive
+ * number if there was an assignment, 0 at the end of the file, or a negative errno. */
 static int read_line(struct parser *parser)
 {
     int result = hive_assignments_next(&parser->lines, &parser->line, parser->error);

@@ -9,10 +9,8 @@
     .name = json_name, .option = option_name, .key = yaml_key, .type = FIELD_##kind,                         \
     .since = RELEASE_##release
 
-/*
- * Yields `offset` if the member has a type that fields_read can write. A member of another type, such as int,
- * would be overrun, so it does not compile.
- */
+/* Yields `offset` if the member has a type that fields_read can write. A member of another type, such as int,
+ * would be overrun, so it does not compile. */
 #define CHECKED(member, offset)                                                                              \
     _Generic(member, bool : (offset), int64_t : (offset), const char * : (offset), const cJSON * : (offset))
 #define AT(name) .member = CHECKED((struct exec_spec){0}.name, offsetof(struct exec_spec, name))

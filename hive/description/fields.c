@@ -1,7 +1,5 @@
-/*
- * Checks and reads the JSON description of a program by the table of fields. Unknown fields are refused,
- * since a program must not run without a limit that its user has set.
- */
+/* Checks and reads the JSON description of a program by the table of fields. Unknown fields are refused,
+ * since a program must not run without a limit that its user has set. */
 #include "description/fields.h"
 
 #include <errno.h>
@@ -103,10 +101,8 @@ static int read_choice(const struct field *field, const cJSON *value, int64_t *i
     return -EINVAL;
 }
 
-/*
- * Reads a JSON number of seconds or CPUs as thousandths. Times are rounded, and CPUs are rounded down, so
- * that three thirds fit into one. Returns 0, or -EINVAL and a message if the value is out of range.
- */
+/* Reads a JSON number of seconds or CPUs as thousandths. Times are rounded, and CPUs are rounded down, so
+ * that three thirds fit into one. Returns 0, or -EINVAL and a message if the value is out of range. */
 static int read_thousandths(const struct field *field, const cJSON *value, int64_t *number,
                             struct hive_error *error)
 {

@@ -7,15 +7,12 @@
 
 #define FIELDS_MAX 64
 
-/*
- * The release that added a field. Nodes refuse a field that is newer than they are, so scheduler/policy.h
- * keeps such tasks from them.
- */
+/* The release that added a field. Nodes refuse a field that is newer than they are, so scheduler/policy.h
+ * keeps such tasks from them. */
 enum release { RELEASE_1_0, RELEASE_1_1, RELEASE_1_2, RELEASE_1_3, RELEASE_NEWEST = RELEASE_1_3 };
 
-/*
- * The type of a field. Each comment gives its type in JSON, and then that of its member in struct exec_spec.
- */
+/* The type of a field. Each comment gives its type in JSON, and then that of its member in struct
+ * exec_spec. */
 enum field_type {
     FIELD_FLAG,      /* boolean; bool */
     FIELD_TEXT,      /* string; const char * */
@@ -50,10 +47,8 @@ enum field_trait {
 };
 
 struct field {
-    /*
-     * The field's name in JSON, its option on the command line, and its key in an application file, where
-     * "a.b" is the key b below a. The option and the key may be NULL.
-     */
+    /* The field's name in JSON, its option on the command line, and its key in an application file, where
+     * "a.b" is the key b below a. The option and the key may be NULL. */
     const char *name, *option, *key;
     enum field_type type;
     enum release since;
@@ -85,18 +80,14 @@ int fields_count(const cJSON *program, enum field_trait trait);
 /* Returns the first release that knows all fields of the program. */
 enum release fields_release(const cJSON *program);
 
-/*
- * Checks the names of a program's fields. Returns 0, or -EINVAL and a message if a field is unknown or
- * appears twice.
- */
+/* Checks the names of a program's fields. Returns 0, or -EINVAL and a message if a field is unknown or
+ * appears twice. */
 int fields_check_names(const cJSON *program, bool is_container, struct hive_error *error);
 
 struct exec_spec;
-/*
- * Fills in `spec` from the program's JSON, into which its members then point. Returns 0, or -EINVAL and a
+/* Fills in `spec` from the program's JSON, into which its members then point. Returns 0, or -EINVAL and a
  * message that names a field with a wrong type or range. exec_spec_read also checks contents and
- * combinations.
- */
+ * combinations. */
 int fields_read(const cJSON *program, struct exec_spec *spec, struct hive_error *error);
 
 /* The option with which the program calls fields_print. */

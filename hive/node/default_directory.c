@@ -1,8 +1,6 @@
-/*
- * Chooses the data directory of a node that has no --data-dir. A default directory is named after the node's
+/* Chooses the data directory of a node that has no --data-dir. A default directory is named after the node's
  * first address, nodes/HOST_PORT. If the machine has a new address, the node continues in the directory that
- * it has left behind. That directory is not renamed, since programs may be running in it.
- */
+ * it has left behind. That directory is not renamed, since programs may be running in it. */
 #include "node/default_directory.h"
 
 #include <arpa/inet.h>
@@ -65,10 +63,8 @@ static bool fits(const struct node_config *config, const char *directory)
            !is_locked(directory, "tasks/lock");
 }
 
-/*
- * Parses `text` into `address`, and returns true if it is an address that can change with the network: a
- * numeric one that is not loopback. Host names and loopback addresses do not change.
- */
+/* Parses `text` into `address`, and returns true if it is an address that can change with the network: a
+ * numeric one that is not loopback. Host names and loopback addresses do not change. */
 static bool can_change(const char *text, struct hive_address *address)
 {
     struct in6_addr number;
@@ -77,11 +73,9 @@ static bool can_change(const char *text, struct hive_address *address)
             inet_pton(AF_INET6, address->host, &number) == 1);
 }
 
-/*
- * Returns true if a node that has the address `own` now can have had the address in the directory name
+/* Returns true if a node that has the address `own` now can have had the address in the directory name
  * `name`. If an option chose the address, other present addresses of this machine do not count, since users
- * can run a node on each of them.
- */
+ * can run a node on each of them. */
 static bool is_former_address(const char *name, const struct hive_address *own, bool is_address_chosen)
 {
     char text[HIVE_ADDRESS_BYTES], source[HIVE_ADDRESS_BYTES];
@@ -145,11 +139,9 @@ static int choose(const struct node_config *config, const char *nodes, bool is_a
     return result;
 }
 
-/*
- * Checks that files in the directory `nodes` can be locked, which network file systems may not support.
+/* Checks that files in the directory `nodes` can be locked, which network file systems may not support.
  * Returns a negative errno and a message if they cannot, and otherwise 0. Any other error is left to the
- * node's own lock.
- */
+ * node's own lock. */
 static int check_locks(const char *nodes, struct hive_error *error)
 {
     struct hive_error failure;

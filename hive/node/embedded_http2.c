@@ -1,7 +1,5 @@
-/*
- * Stubs that leave HTTP/2 out of the server in libhive, so that programs link libhive.a with the libraries
- * that version 1.1.0 needed. The other functions are never called, because http2_start returns NULL.
- */
+/* Stubs that leave HTTP/2 out of the server in libhive, so that programs link libhive.a with the libraries
+ * that version 1.1.0 needed. The other functions are never called, because http2_start returns NULL. */
 #include <stdlib.h>
 
 #include "httpd/http2.h"

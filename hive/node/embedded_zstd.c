@@ -1,7 +1,5 @@
-/*
- * The functions of libzstd that libhive uses, as wrappers that load the library when they are called. So
- * programs link libhive.a with the libraries that version 1.1.0 needed. These names are not exported.
- */
+/* The functions of libzstd that libhive uses, as wrappers that load the library when they are called. So
+ * programs link libhive.a with the libraries that version 1.1.0 needed. These names are not exported. */
 #include <dlfcn.h>
 #include <zstd.h>
 

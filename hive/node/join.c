@@ -29,11 +29,9 @@ void join_own_host(const struct node_config *config, char host[HIVE_ADDRESS_BYTE
     snprintf(host, HIVE_ADDRESS_BYTES, "%s", address.host);
 }
 
-/*
- * Fetches the certificate of the cluster's authority from the queen at `address`, checks it against the join
+/* Fetches the certificate of the cluster's authority from the queen at `address`, checks it against the join
  * token, and saves it. Only the certificate whose digest was compared is saved, since this node will trust
- * all that are in the file. Returns -EACCES if the certificate belongs to another cluster.
- */
+ * all that are in the file. Returns -EACCES if the certificate belongs to another cluster. */
 static int fetch_authority(const struct identity *identity, const char *address, struct hive_error *error)
 {
     struct hive_http_response response;
@@ -79,10 +77,8 @@ void join_list_known_queens(const struct node_config *config, struct hive_string
     drone_record_finish(&record);
 }
 
-/*
- * Fetches and saves the authority's certificate from any of the queens. It retries for JOIN_MS, since the
- * queens may be starting, too. Returns 0, or a negative errno and a message.
- */
+/* Fetches and saves the authority's certificate from any of the queens. It retries for JOIN_MS, since the
+ * queens may be starting, too. Returns 0, or a negative errno and a message. */
 static int find_authority(const struct identity *identity, const struct node_config *config,
                           struct hive_error *error)
 {
@@ -103,10 +99,8 @@ static int find_authority(const struct identity *identity, const struct node_con
     return result;
 }
 
-/*
- * Saves the string member `name` of `json` in the file at `path`. Returns 0, or a negative errno and a
- * message.
- */
+/* Saves the string member `name` of `json` in the file at `path`. Returns 0, or a negative errno and a
+ * message. */
 static int save_field(const cJSON *json, const char *name, const char *path, struct hive_error *error)
 {
     const char *text;
@@ -114,10 +108,8 @@ static int save_field(const cJSON *json, const char *name, const char *path, str
     return result ? result : identity_save(path, text, error);
 }
 
-/*
- * Returns the JSON body of this node's request for a certificate (POST /certificates), which the caller
- * frees. Returns NULL and sets `error` if the node's key cannot be read.
- */
+/* Returns the JSON body of this node's request for a certificate (POST /certificates), which the caller
+ * frees. Returns NULL and sets `error` if the node's key cannot be read. */
 static char *compose_request(const struct identity *identity, const struct node_config *config,
                              struct hive_error *error)
 {
@@ -141,10 +133,8 @@ static char *compose_request(const struct identity *identity, const struct node_
     return hive_json_print_and_delete(json);
 }
 
-/*
- * Saves the "second_token" of the queen's answer, or removes its file if the answer has none. While the
- * cluster's token is being changed, clients may have either of two tokens, and a drone has a key of each.
- */
+/* Saves the "second_token" of the queen's answer, or removes its file if the answer has none. While the
+ * cluster's token is being changed, clients may have either of two tokens, and a drone has a key of each. */
 static int save_second_key(const struct identity *identity, const cJSON *json, struct hive_error *error)
 {
     if (hive_json_has(json, "second_token"))
@@ -153,10 +143,8 @@ static int save_second_key(const struct identity *identity, const cJSON *json, s
     return 0;
 }
 
-/*
- * Saves the token and the certificate from the answer to POST /certificates, and for a queen also the
- * authority's key. The certificate is written last, because a node without one joins again.
- */
+/* Saves the token and the certificate from the answer to POST /certificates, and for a queen also the
+ * authority's key. The certificate is written last, because a node without one joins again. */
 static int save_answer(const struct identity *identity, bool is_queen, const struct hive_answer *answer,
                        struct hive_error *error)
 {

@@ -1,7 +1,5 @@
-/*
- * Every queen looks up all host names in advance, since it may have to forward requests, or lead, while no
- * name server answers.
- */
+/* Every queen looks up all host names in advance, since it may have to forward requests, or lead, while no
+ * name server answers. */
 #include "node/name_keeper.h"
 
 #include "base/handle.h"

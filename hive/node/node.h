@@ -20,10 +20,8 @@ int node_start(struct node *node, const struct node_config *config, uv_loop_t *l
 /* Stops the node, and runs the loop until that is done. */
 void node_stop(struct node *node);
 
-/*
- * Creates a drone with this name and sets node->drone to it; hollow.c uses it, too. `key` signs the drone's
- * requests, or is NULL.
- */
+/* Creates a drone with this name and sets node->drone to it; hollow.c uses it, too. `key` signs the drone's
+ * requests, or is NULL. */
 void node_create_drone(struct node *node, const char *name, const char *key);
 /* Opens a socket that listens at `address`. Returns the descriptor, or a negative errno and a message. */
 int node_listen(const struct hive_address *address, struct hive_error *error);

@@ -28,10 +28,8 @@ static int add_to_checksum(const void *slice, size_t bytes, void *context, struc
     return 0;
 }
 
-/*
- * Verifies the backup, and appends a line with its index, term and checksum to `line`. Returns 0, or a
- * negative errno and a message.
- */
+/* Verifies the backup, and appends a line with its index, term and checksum to `line`. Returns 0, or a
+ * negative errno and a message. */
 static int identify(const char *backup, struct hive_buffer *line, struct hive_error *error)
 {
     struct raft_snapshot *content = hive_calloc(1, sizeof *content);
@@ -48,11 +46,9 @@ static int identify(const char *backup, struct hive_buffer *line, struct hive_er
     return code;
 }
 
-/*
- * Returns true if the file at `origin_path` records that the directory was restored from this backup. `line`
+/* Returns true if the file at `origin_path` records that the directory was restored from this backup. `line`
  * identifies the backup, and is empty if the backup cannot be read. A deleted backup is recognised by its
- * path, and so is a folder, which may have got newer backups since.
- */
+ * path, and so is a folder, which may have got newer backups since. */
 static bool is_origin(const char *origin_path, const char *backup, const struct hive_buffer *line)
 {
     struct hive_buffer origin = {0};

@@ -4,18 +4,14 @@
 
 #include "hive/error.h"
 
-/*
- * Creates the data directory of the queen at `address` from a backup. Does nothing if the directory was
+/* Creates the data directory of the queen at `address` from a backup. Does nothing if the directory was
  * created from this backup before, even if the backup is deleted by now. Returns 0, or a negative errno and a
- * message; -EEXIST means that the directory has other data.
- */
+ * message; -EEXIST means that the directory has other data. */
 int node_restore(const char *directory, const char *backup, const char *address, struct hive_error *error);
 
-/*
- * Copies the certificate authority and the token from a folder of `hive backup` into a new data directory. It
+/* Copies the certificate authority and the token from a folder of `hive backup` into a new data directory. It
  * is called before node_restore, and does nothing if the directory has an authority or the backup has none.
- * Returns 0, or a negative errno and a message.
- */
+ * Returns 0, or a negative errno and a message. */
 int node_restore_authority(const char *directory, const char *backup, struct hive_error *error);
 
 #endif

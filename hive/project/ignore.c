@@ -36,10 +36,8 @@ static void add_rule(struct ignore *ignore, const char *line, const char *end, s
     ignore->rules[ignore->count++] = rule;
 }
 
-/*
- * Adds the rule on a line as git reads it. If the line has stray blanks or a leading "./", a second rule is
- * added without them.
- */
+/* Adds the rule on a line as git reads it. If the line has stray blanks or a leading "./", a second rule is
+ * added without them. */
 static void add_line(struct ignore *ignore, const char *line, size_t folder_bytes)
 {
     const char *end = line; /* excludes trailing spaces that are not escaped */
@@ -89,10 +87,8 @@ static unsigned char take_byte(const char **pattern)
     return **pattern ? (unsigned char)*(*pattern)++ : 0;
 }
 
-/*
- * Consumes a bracket expression, from after its "[" through its "]", and returns true if the expression
- * matches `byte`. A malformed expression matches nothing.
- */
+/* Consumes a bracket expression, from after its "[" through its "]", and returns true if the expression
+ * matches `byte`. A malformed expression matches nothing. */
 static bool take_brackets(const char **pattern, unsigned char byte)
 {
     bool is_negated = **pattern == '!' || **pattern == '^', is_listed = false;
@@ -130,10 +126,8 @@ static bool take_match(const char **pattern, unsigned char byte)
     return *(*pattern)++ == '?' ? byte != '/' : take_brackets(pattern, byte);
 }
 
-/*
- * Returns true if the whole path matches the gitignore pattern. After a mismatch, the search backtracks: the
- * last "*" takes one more byte, or else the last "**" takes one more folder.
- */
+/* Returns true if the whole path matches the gitignore pattern. After a mismatch, the search backtracks: the
+ * last "*" takes one more byte, or else the last "**" takes one more folder. */
 static bool path_matches(const char *pattern, const char *path)
 {
     struct resumption {

@@ -277,10 +277,8 @@ static bool take_entry(struct fsm_bytes *rest, struct project_entry *entry)
     return true;
 }
 
-/*
- * Returns true if an entry with this path may be the next one of the listing. The path must sort after the
- * last entry, and its parent must be that entry or one of the folders above it.
- */
+/* Returns true if an entry with this path may be the next one of the listing. The path must sort after the
+ * last entry, and its parent must be that entry or one of the folders above it. */
 static bool may_follow(const struct listing *listing, const char *path)
 {
     const char *slash = strrchr(path, '/');

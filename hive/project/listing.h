@@ -1,11 +1,9 @@
-/*
- * A listing names the files, folders and links of a project (see project.h), without the contents of the
+/* A listing names the files, folders and links of a project (see project.h), without the contents of the
  * files. Times and owners are not part of it, so equal trees have equal listings.
  *
  * An encoded entry has a type (1 byte), a mode (2 bytes) and a path. For a file, its size (4 bytes) and its
  * SHA-256 (32 bytes) follow, and for a link, its target. Numbers are little-endian, and texts end with a NUL.
- * Entries are sorted by listing_compare(), so each folder is directly followed by all that is in it.
- */
+ * Entries are sorted by listing_compare(), so each folder is directly followed by all that is in it. */
 #ifndef PROJECT_LISTING_H
 #define PROJECT_LISTING_H
 
@@ -17,10 +15,8 @@ enum {
     PROJECT_LISTING_BYTES = 32 * 1024 * 1024,
 };
 
-/*
- * The permission bits that the usual umasks, 022 and 002, clear. A file whose mode differs only in these bits
- * does not count as changed.
- */
+/* The permission bits that the usual umasks, 022 and 002, clear. A file whose mode differs only in these bits
+ * does not count as changed. */
 #define LISTING_SHARED_WRITING 0022U
 
 enum entry_type { ENTRY_FILE = 'f', ENTRY_FOLDER = 'd', ENTRY_LINK = 'l' };
@@ -28,10 +24,8 @@ enum entry_type { ENTRY_FILE = 'f', ENTRY_FOLDER = 'd', ENTRY_LINK = 'l' };
 struct project_entry {
     enum entry_type type;
     unsigned mode; /* permission bits, up to 0777 */
-    /*
-     * Both are owned. `target` is set for a link, and for a file or folder that scan_tree() has listed in
-     * place of a link.
-     */
+    /* Both are owned. `target` is set for a link, and for a file or folder that scan_tree() has listed in
+     * place of a link. */
     char *path, *target;
     uint64_t size;
     uint8_t hash[PROJECT_HASH_BYTES];
@@ -54,34 +48,24 @@ void listing_finish(struct listing *listing);
 /* Appends an entry to the listing, which takes ownership of the entry's strings. */
 void listing_add(struct listing *listing, struct project_entry entry);
 
-/*
- * Adds an entry for each folder above `path`. listing_settle() drops such an entry if the listing has another
- * one for the same folder.
- */
+/* Adds an entry for each folder above `path`. listing_settle() drops such an entry if the listing has another
+ * one for the same folder. */
 void listing_add_parents(struct listing *listing, const char *path);
 
-/*
- * Sorts the listing and removes duplicates: of entries with the same path, the one added last is kept.
- * Returns 0, or -EINVAL if a folder and something else have the same path.
- */
+/* Sorts the listing and removes duplicates: of entries with the same path, the one added last is kept.
+ * Returns 0, or -EINVAL if a folder and something else have the same path. */
 int listing_settle(struct listing *listing, struct hive_error *error);
 
-/*
- * Returns the position of the first entry after entry `number` that is not inside that entry, or the count of
- * entries if there is none. The listing must be sorted.
- */
+/* Returns the position of the first entry after entry `number` that is not inside that entry, or the count of
+ * entries if there is none. The listing must be sorted. */
 size_t listing_skip(const struct listing *listing, size_t number);
 
-/*
- * Removes the entry with this path from a sorted listing, together with all entries below it. Returns false
- * if there is no such entry.
- */
+/* Removes the entry with this path from a sorted listing, together with all entries below it. Returns false
+ * if there is no such entry. */
 bool listing_remove(struct listing *listing, const char *path);
 
-/*
- * Checks a sorted listing against the limits of a project's size and number of entries. Returns 0, or -EFBIG
- * with a message that names the largest files or folders.
- */
+/* Checks a sorted listing against the limits of a project's size and number of entries. Returns 0, or -EFBIG
+ * with a message that names the largest files or folders. */
 int listing_check_limits(const struct listing *listing, struct hive_error *error);
 
 /* Compares paths as strcmp does, but a slash comes before all other bytes. */
@@ -97,11 +81,9 @@ uint64_t listing_content_bytes(const struct listing *listing);
 
 void listing_encode(const struct listing *listing, struct hive_buffer *bytes);
 
-/*
- * Decodes and validates `encoded` into an empty listing. Returns -EBADMSG unless the listing is within the
+/* Decodes and validates `encoded` into an empty listing. Returns -EBADMSG unless the listing is within the
  * limits, fits a stream of `stream_bytes`, and has a folder as the parent of each entry. So no path leads
- * through a link.
- */
+ * through a link. */
 int listing_decode(struct listing *listing, struct fsm_bytes encoded, size_t stream_bytes,
                    struct hive_error *error);
 

@@ -1,7 +1,5 @@
-/*
- * Cuts a stream with a rolling gear hash, and compresses and verifies its pieces. The places of the cuts must
- * not change: every project would get a new id, and the next 'hive apply' would replace all instances.
- */
+/* Cuts a stream with a rolling gear hash, and compresses and verifies its pieces. The places of the cuts must
+ * not change: every project would get a new id, and the next 'hive apply' would replace all instances. */
 #include "project/pieces.h"
 
 #include <assert.h>

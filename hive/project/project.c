@@ -7,10 +7,8 @@
 
 #include "hive/memory.h"
 
-/*
- * Reads the local file of an entry into `place`, and fails if the file no longer has the listed size. `place`
- * must have room for one more byte, which shows whether the file has grown.
- */
+/* Reads the local file of an entry into `place`, and fails if the file no longer has the listed size. `place`
+ * must have room for one more byte, which shows whether the file has grown. */
 static int read_content(const struct project_entry *entry, char *place, struct hive_error *error)
 {
     int file = open(entry->source, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
@@ -70,10 +68,8 @@ int project_build(struct project *project, const char *old_stream, struct hive_e
     return result;
 }
 
-/*
- * Returns true if the project would have this id with `listing` in place of its own listing. The pieces with
- * the contents of files do not depend on the listing, so only the listing is cut again.
- */
+/* Returns true if the project would have this id with `listing` in place of its own listing. The pieces with
+ * the contents of files do not depend on the listing, so only the listing is cut again. */
 static bool has_id_with(const struct project *project, const struct listing *listing, const char *id)
 {
     struct hive_buffer encoded = {0}, index = {0};

@@ -1,5 +1,4 @@
-/*
- * Projects and pieces.
+/* Projects and pieces.
  *
  * A project is a tree of files that a task gets in its working directory. It can be far larger than an entry
  * of the Raft log, and usually changes little between deployments. So it is stored and sent in parts that are
@@ -20,8 +19,7 @@
  *
  * Equal trees must have equal ids, since a new id makes 'hive apply' replace instances. The id verifies the
  * index, and the index verifies each piece. A client reads each file once, so later changes to the file
- * cannot disturb an upload.
- */
+ * cannot disturb an upload. */
 #ifndef PROJECT_PROJECT_H
 #define PROJECT_PROJECT_H
 
@@ -40,11 +38,9 @@ struct project {
     size_t count;
 };
 
-/*
- * Builds the stream, the index and the id of a project from its listing, which must be sorted and within the
+/* Builds the stream, the index and the id of a project from its listing, which must be sorted and within the
  * limits. The content of a file is read from its `source`, or copied from `old_stream` if it has none.
- * Returns 0 or a negative errno.
- */
+ * Returns 0 or a negative errno. */
 int project_build(struct project *project, const char *old_stream, struct hive_error *error);
 
 /* Returns true if the project would have this id, had its files been created with another umask. */

@@ -31,21 +31,17 @@ static int fail(const struct scan *scan, const char *path, int code)
     return hive_error_set(scan->error, -code, "cannot read %s: %s", path, strerror(code));
 }
 
-/*
- * Returns true if the text of a .hiveignore may be in UTF-16, which PowerShell writes, or may have lines that
+/* Returns true if the text of a .hiveignore may be in UTF-16, which PowerShell writes, or may have lines that
  * all end with CR alone. Git finds no rules in such a file. Decoding refuses a file of which only a part is
- * UTF-16.
- */
+ * UTF-16. */
 static bool needs_decoding(const struct hive_buffer *text)
 {
     bool is_utf16 = (uint8_t)text->data[0] >= 0xfe || strlen(text->data) < text->size;
     return is_utf16 || !memchr(text->data, '\n', text->size);
 }
 
-/*
- * Adds the rules of a folder's .hiveignore to the scan, if there is such a file. The first `bytes` bytes of
- * `folder` name the folder, and 0 means the current directory.
- */
+/* Adds the rules of a folder's .hiveignore to the scan, if there is such a file. The first `bytes` bytes of
+ * `folder` name the folder, and 0 means the current directory. */
 static int read_rules(struct scan *scan, const char *folder, size_t bytes)
 {
     struct hive_buffer text = {0};
@@ -153,10 +149,8 @@ static bool is_behind_link(const FTSENT *found)
     return false;
 }
 
-/*
- * Returns true if the target of a link can be copied in place of the link. It cannot if it is missing, is
- * ignored, is neither a file nor a folder, or if the copy would have to contain itself.
- */
+/* Returns true if the target of a link can be copied in place of the link. It cannot if it is missing, is
+ * ignored, is neither a file nor a folder, or if the copy would have to contain itself. */
 static bool can_copy(const struct scan *scan, const FTSENT *link)
 {
     struct stat status;

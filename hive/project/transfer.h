@@ -28,10 +28,8 @@ struct transfer {
     const atomic_bool *is_stopping;
 };
 
-/*
- * Uploads or fetches all wanted pieces, and blocks until that is done. Stops at the first failure, and
- * returns it as hive_call() does.
- */
+/* Uploads or fetches all wanted pieces, and blocks until that is done. Stops at the first failure, and
+ * returns it as hive_call() does. */
 enum hive_exit transfer_run(const struct transfer *transfer, struct hive_error *error);
 
 #endif

@@ -20,10 +20,8 @@ struct reader {
     size_t next, at, size;
 };
 
-/*
- * Reads the next 1 to `most` bytes of the stream, which must not be at its end. `bytes` points into the
- * current piece, and is valid until the next call.
- */
+/* Reads the next 1 to `most` bytes of the stream, which must not be at its end. `bytes` points into the
+ * current piece, and is valid until the next call. */
 static int read_some(struct reader *reader, size_t most, struct fsm_bytes *bytes, struct hive_error *error)
 {
     struct fsm_bytes index = pieces_view(&reader->index);
@@ -128,10 +126,8 @@ int unpack_project(const struct unpack *unpack, struct hive_error *error)
     if (top < 0)
         return fail(unpack->directory, errno, error);
     int result = begin_reading(&reader, unpack->id, &listing, error);
-    /*
-     * If the directory is left from an earlier run, the program's user could replace a new folder with a
-     * link.
-     */
+    /* If the directory is left from an earlier run, the program's user could replace a new folder with a
+     * link. */
     if (!result && unpack->has_owner && (fchown(top, geteuid(), getegid()) < 0 || fchmod(top, 0700) < 0))
         result = fail(unpack->directory, errno, error);
     for (size_t i = 0; i < listing.count && !result; i++)

@@ -32,10 +32,8 @@ struct addresses {
 
 /* ---- the leader ---- */
 
-/*
- * Proposes a new address for the first member that the leader reaches at another address than the recorded
- * one. A change that fails is proposed again in the next round.
- */
+/* Proposes a new address for the first member that the leader reaches at another address than the recorded
+ * one. A change that fails is proposed again in the next round. */
 static void correct_members(const struct addresses *addresses, const struct raft_configuration *members)
 {
     for (size_t i = 0; i < members->count; i++) {

@@ -12,17 +12,13 @@
 
 struct addresses;
 
-/*
- * Starts the timer that corrects the members' addresses while the queen leads, and searches for the other
+/* Starts the timer that corrects the members' addresses while the queen leads, and searches for the other
  * queens while it has no leader. Copies the lists of `config`. The queen, and the token and faults of
- * `config`, must outlive the result.
- */
+ * `config`, must outlive the result. */
 struct addresses *addresses_start(struct queen *queen, const struct queen_config *config);
 
-/*
- * Stops the timer and the requests. It must be called before queen_stop, and the memory is released when the
- * loop has run again. `addresses` may be NULL.
- */
+/* Stops the timer and the requests. It must be called before queen_stop, and the memory is released when the
+ * loop has run again. `addresses` may be NULL. */
 void addresses_stop(struct addresses *addresses);
 
 #endif

@@ -34,10 +34,8 @@ struct lag_sample {
     size_t peer_count;
 };
 
-/*
- * Updates from a new sample which followers are behind. It must be called several times within the time
- * limit.
- */
+/* Updates from a new sample which followers are behind. It must be called several times within the time
+ * limit. */
 void lag_update(struct lag *lag, const struct lag_sample *sample);
 
 bool lag_is_behind(const struct lag *lag, raft_id id);

@@ -1,7 +1,5 @@
-/*
- * A sweep is a command that frees one unneeded project. The sweeper proposes one at a time, and only if it
- * would free something, so an idle cluster writes nothing.
- */
+/* A sweep is a command that frees one unneeded project. The sweeper proposes one at a time, and only if it
+ * would free something, so an idle cluster writes nothing. */
 #include "queen/sweeper.h"
 
 #include <sys/param.h>
@@ -11,10 +9,8 @@
 #include "state/projects.h"
 
 #define LOOK_MS 10000U
-/*
- * How long unused projects are kept if room is short. It is longer than a client waits for one piece, so that
- * no upload displaces another one.
- */
+/* How long unused projects are kept if room is short. It is longer than a client waits for one piece, so that
+ * no upload displaces another one. */
 #define SHORT_KEEP_MS 30000U
 
 struct sweeper {
@@ -35,10 +31,8 @@ static void on_swept(const struct queen_answer *answer, void *context)
         sweep(sweeper, false);
 }
 
-/*
- * Returns true if the store is more than half full, or lacks the room that an upload wants. Projects that are
- * only kept for restarts must then give way to keys and uploads.
- */
+/* Returns true if the store is more than half full, or lacks the room that an upload wants. Projects that are
+ * only kept for restarts must then give way to keys and uploads. */
 static bool needs_room(const struct sweeper *sweeper)
 {
     uint64_t room = MAX(sweeper->wanted_bytes, sweeper->max_store_bytes / 2);
@@ -51,10 +45,8 @@ static int64_t stamp_of(const struct sweeper *sweeper)
     return hive_clock_monotonic_ms() + queen_clock_offset_ms(sweeper->queen);
 }
 
-/*
- * Returns true if the projects of old revisions should be freed, because they alone cause the warning "quota"
- * or because the store has almost no room left for keys.
- */
+/* Returns true if the projects of old revisions should be freed, because they alone cause the warning "quota"
+ * or because the store has almost no room left for keys. */
 static bool revisions_crowd(const struct sweeper *sweeper)
 {
     const struct fsm *fsm = queen_state(sweeper->queen);
@@ -65,10 +57,9 @@ static bool revisions_crowd(const struct sweeper *sweeper)
     return spare_bytes && (bytes - spare_bytes <= warned || bytes > most - most / 20);
 }
 
-/*
- * Proposes a sweep if this queen leads and a project can be freed. Returns true if a sweep is under way.
- * `is_full` means that the store has refused a part of an upload, so any spare revision may lose its project.
- */
+/* Proposes a sweep if this queen leads and a project can be freed. Returns true if a sweep is under way.
+ * `is_full` means that the store has refused a part of an upload, so any spare revision may lose its
+ * project. */
 static bool sweep(struct sweeper *sweeper, bool is_full)
 {
     raft_term term;

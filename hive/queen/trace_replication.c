@@ -1,9 +1,7 @@
-/*
- * The events that show replication. There are too many entries to report them all, so a queen reports the
+/* The events that show replication. There are too many entries to report them all, so a queen reports the
  * steps of only one, the followed entry, which it recognizes by its key. A leader also reports how a peer
  * catches up. It does so only a few times in its term, so that a flapping link cannot displace the events of
- * elections, and whenever the peer lacks the followed entry.
- */
+ * elections, and whenever the peer lacks the followed entry. */
 #include <string.h>
 
 #include "client/load.h"
@@ -25,10 +23,8 @@ static void add_step(struct trace *trace, enum hive_event_kind kind, raft_id pee
     trace_add_event(trace, &event);
 }
 
-/*
- * Returns the trace's record of the peer with this id, and assigns one if the peer has none. If more peers
- * have come and gone in one term than there are records, the later ones share the last record.
- */
+/* Returns the trace's record of the peer with this id, and assigns one if the peer has none. If more peers
+ * have come and gone in one term than there are records, the later ones share the last record. */
 static struct trace_peer *peer_of(struct trace *trace, raft_id id)
 {
     struct trace_peer *peer = trace->peers;
@@ -76,10 +72,8 @@ void trace_replication_write(struct trace *trace, const struct raft *raft, const
     }
 }
 
-/*
- * Reports that the leader has stored the followed entry, once the entry is durable in its own log. A leader
- * sends the entry while it still writes its own copy, so followers can be faster.
- */
+/* Reports that the leader has stored the followed entry, once the entry is durable in its own log. A leader
+ * sends the entry while it still writes its own copy, so followers can be faster. */
 void trace_replication_synced(struct trace *trace, const struct raft *raft)
 {
     raft_index followed = trace->followed.index;
@@ -125,10 +119,8 @@ static struct raft_peer_status status_of(const struct raft *raft, raft_id id)
     return (struct raft_peer_status){0};
 }
 
-/*
- * Adds the events that a follower's reply to AppendEntries shows: the follower is behind, has stored the
- * followed entry, or has caught up. It must be called before the Raft core processes the reply.
- */
+/* Adds the events that a follower's reply to AppendEntries shows: the follower is behind, has stored the
+ * followed entry, or has caught up. It must be called before the Raft core processes the reply. */
 void trace_replication_reply(struct trace *trace, const struct raft *raft, const struct raft_message *reply)
 {
     const struct raft_append_entries_reply *result = &reply->append_entries_reply;

@@ -9,10 +9,8 @@
 #define BEHIND_MS          5000
 #define CHECK_FOLLOWERS_MS 250
 
-/*
- * Returns the address of a member that is not on loopback, if the queen with this id has a loopback address.
- * Otherwise returns NULL.
- */
+/* Returns the address of a member that is not on loopback, if the queen with this id has a loopback address.
+ * Otherwise returns NULL. */
 static const char *find_remote_member(const struct raft_configuration *members, raft_id id)
 {
     const struct raft_member *own = raft_configuration_find(members, id);

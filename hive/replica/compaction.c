@@ -12,10 +12,8 @@
 /* The size of an entry in the log, without its command. */
 #define ENTRY_BYTES 32
 
-/*
- * At the interval RELEASE_MS, a queen drops log entries that are no longer needed. It counts as quiet if the
- * log has grown by less than QUIET_BYTES meanwhile, and then keeps little more than QUIET_LOG_BYTES.
- */
+/* At the interval RELEASE_MS, a queen drops log entries that are no longer needed. It counts as quiet if the
+ * log has grown by less than QUIET_BYTES meanwhile, and then keeps little more than QUIET_LOG_BYTES. */
 #define RELEASE_MS      10000
 #define QUIET_BYTES     (256L * 1024)
 #define QUIET_LOG_BYTES (4L * 1024 * 1024)
@@ -30,10 +28,8 @@ static bool has_room(const struct compaction_facts *facts, uint64_t bytes)
     return facts->free_bytes < 0 || (uint64_t)facts->free_bytes >= bytes + HIVE_DISK_RESERVE_BYTES;
 }
 
-/*
- * Returns the limit on the log that is reached, or COMPACTION_NOT_DUE. `is_low` means that disk space is
- * short.
- */
+/* Returns the limit on the log that is reached, or COMPACTION_NOT_DUE. `is_low` means that disk space is
+ * short. */
 static enum compaction_reason reached_limit(const struct replica_config *config,
                                             const struct compaction_facts *facts, bool is_low)
 {
@@ -185,10 +181,8 @@ bool replica_snapshot_more(struct replica *replica, int64_t now_ms, size_t bytes
     return has_more;
 }
 
-/*
- * Returns the index of the last entry that all followers have. Followers that have not replied for `grace_ms`
- * longer than an election timeout are left out. If this queen does not lead, returns its own last index.
- */
+/* Returns the index of the last entry that all followers have. Followers that have not replied for `grace_ms`
+ * longer than an election timeout are left out. If this queen does not lead, returns its own last index. */
 static raft_index lowest_match(const struct replica *replica, int64_t grace_ms)
 {
     struct raft_peer_status peers[HIVE_QUEENS];
@@ -203,11 +197,9 @@ static raft_index lowest_match(const struct replica *replica, int64_t grace_ms)
     return lowest;
 }
 
-/*
- * Returns the first log entry to keep behind a snapshot at `index`, for followers that are a little behind.
+/* Returns the first log entry to keep behind a snapshot at `index`, for followers that are a little behind.
  * More entries stay for a follower that is catching up or is receiving an older snapshot. Otherwise it would
- * need the next snapshot as soon as it has this one, and with many writes it would never catch up.
- */
+ * need the next snapshot as soon as it has this one, and with many writes it would never catch up. */
 static raft_index first_to_keep(const struct replica *replica, raft_index index, uint64_t trailing_bytes,
                                 int64_t grace_ms)
 {
@@ -306,11 +298,9 @@ void replica_set_disk(struct replica *replica, int64_t now_ms, int64_t free_byte
     bool has_room_again = !is_full && replica->is_disk_full;
     replica->is_disk_full = is_full;
     replica->free_bytes = free_bytes;
-    /*
-     * When the disk becomes full, a snapshot lets the log before it be removed. When there is room again, a
+    /* When the disk becomes full, a snapshot lets the log before it be removed. When there is room again, a
      * snapshot replaces one that has failed. But the failed one may have filled the disk itself, and made
-     * room again when it was removed; then its delay applies.
-     */
+     * room again when it was removed; then its delay applies. */
     bool has_more_room = has_room_again && free_bytes > replica->snapshot.free_bytes + LOW_SPACE_BYTES;
     if (replica->snapshot.retry_ms > 0 ? has_more_room : has_become_full)
         replica_snapshot(replica, now_ms);

@@ -33,24 +33,19 @@ void compaction_start_if_due(struct replica *replica, bool is_quiet);
 /* Counts an applied entry and its size toward the limits that trigger a snapshot. */
 void compaction_count(struct replica *replica, const struct raft_entry *entry);
 bool compaction_is_log_full(const struct replica *replica);
-/*
- * Drops the log entries that a snapshot covers and followers no longer need, at most once per interval, since
- * the next snapshot may be far away. It also starts a snapshot if one is due.
- */
+/* Drops the log entries that a snapshot covers and followers no longer need, at most once per interval, since
+ * the next snapshot may be far away. It also starts a snapshot if one is due. */
 void compaction_release_log(struct replica *replica);
-/*
- * Aborts the snapshot that is being taken of a state machine that is about to be replaced. A snapshot that
- * has been passed to the disk completely may still finish.
- */
+/* Aborts the snapshot that is being taken of a state machine that is about to be replaced. A snapshot that
+ * has been passed to the disk completely may still finish. */
 void compaction_abort(struct replica *replica);
 /* Records that a snapshot from the leader, at `index`, has been installed, so that counting begins anew. */
 void compaction_installed(struct replica *replica, raft_index index);
 void compaction_stop(struct replica *replica);
 
 struct replica_request;
-/*
- * Runs one step of the Raft core and carries out its update. `request` is NULL unless the event is a request.
- */
+/* Runs one step of the Raft core and carries out its update. `request` is NULL unless the event is a
+ * request. */
 void replica_step(struct replica *replica, struct raft_event *event, struct replica_request *request,
                   struct raft_update *update);
 

@@ -1,8 +1,6 @@
-/*
- * The declarations that the files of the controller share; private to them. The controller runs on the
+/* The declarations that the files of the controller share; private to them. The controller runs on the
  * leader, sends heartbeats and orders to drones, and proposes the commands that follow from their answers. An
- * order is a request to start, stop or report one task.
- */
+ * order is a request to start, stop or report one task. */
 #ifndef SCHEDULER_CONTROL_H
 #define SCHEDULER_CONTROL_H
 
@@ -18,10 +16,8 @@
 /* The most requests to drones that are begun in one turn of the loop, since each takes up to 0.1 ms. */
 #define REQUESTS_AT_ONCE 20
 
-/*
- * The number of HTTP clients over which the drones are spread, since libcurl visits all connections of a
- * client after each request.
- */
+/* The number of HTTP clients over which the drones are spread, since libcurl visits all connections of a
+ * client after each request. */
 #define CLIENTS 64
 
 /* A step that did not help is tried again after this time. */
@@ -61,10 +57,8 @@ struct controller {
     struct controller_config config;
     /* The HTTP clients for drones. Each is created for its first request. */
     struct hive_http_client *clients[CLIENTS];
-    /*
-     * The handles that run the controller when work is due. `soon` is active if work is due now, so that the
-     * loop does not block.
-     */
+    /* The handles that run the controller when work is due. `soon` is active if work is due now, so that the
+     * loop does not block. */
     uv_timer_t timer;
     uv_idle_t soon;
     bool is_stopping;
@@ -102,9 +96,8 @@ struct drone_report {
 
 /* ---- controller.c ---- */
 
-/*
- * Makes sure that the controller runs at `due_ms` at the latest, by setting its timer earlier if necessary.
- */
+/* Makes sure that the controller runs at `due_ms` at the latest, by setting its timer earlier if
+ * necessary. */
 void control_run_by(struct controller *controller, int64_t due_ms);
 struct pending_request *control_new_request(struct controller *controller, const char *address);
 void control_finish_request(struct pending_request *request);
@@ -116,20 +109,15 @@ void control_propose(struct pending_request *request, const struct fsm_command *
 /* ---- drone_requests.c ---- */
 
 void control_close_clients(struct controller *controller);
-/*
- * Writes the key that signs requests to the drone called `name` to `key`, or an empty text if the cluster has
- * no token. Records in the request from which of the two tokens the key is derived.
- */
+/* Writes the key that signs requests to the drone called `name` to `key`, or an empty text if the cluster has
+ * no token. Records in the request from which of the two tokens the key is derived. */
 void control_find_key(struct pending_request *request, const char *name, char key[HIVE_TOKEN_BYTES]);
-/*
- * Sends an HTTP request to the drone at the request's address, signed with the key of the drone called
- * `name`. `body` is JSON or NULL. `done` gets the response, with `request` as its context.
- */
+/* Sends an HTTP request to the drone at the request's address, signed with the key of the drone called
+ * `name`. `body` is JSON or NULL. `done` gets the response, with `request` as its context. */
 void control_send_request(struct pending_request *request, const char *name, const char *method,
                           const char *path, const struct hive_buffer *body, hive_http_done *done);
-/*
- * Parses a drone's JSON answer about a task into `report`. Leaves `report` as it is if the body is no object.
- */
+/* Parses a drone's JSON answer about a task into `report`. Leaves `report` as it is if the body is no
+ * object. */
 void control_read_report(const struct hive_buffer *body, struct drone_report *report);
 
 /* ---- heartbeats.c ---- */
@@ -144,11 +132,9 @@ void control_remove_lost(struct controller *controller, int64_t now_ms);
 
 void control_send_stop(struct pending_request *request, const char *drone, uint64_t task, uint32_t attempt,
                        hive_http_done *done);
-/*
- * Sends the next order about a task to its drone: a stop, a query for its state, or a start. A drone answers
+/* Sends the next order about a task to its drone: a stop, a query for its state, or a start. A drone answers
  * a repeated start with the task's state. But the start of a program is not repeated once the program runs,
- * since a drone that has lost its data directory would start it again.
- */
+ * since a drone that has lost its data directory would start it again. */
 void control_send_task(struct pending_request *request, const struct fsm_task *task,
                        struct live_drone *drone);
 /* Creates a request about the task for this drone, and records the task's present state in the request. */
@@ -167,46 +153,32 @@ enum order_outcome {
     ORDER_UNANSWERED,
 };
 
-/*
- * Returns what a drone's answer to `order` means in a cluster with this state format. `status` is the HTTP
- * status, or 0 if there was no answer. The function has no side effects.
- */
+/* Returns what a drone's answer to `order` means in a cluster with this state format. `status` is the HTTP
+ * status, or 0 if there was no answer. The function has no side effects. */
 enum order_outcome order_outcome(const struct pending_request *order, int status,
                                  const struct drone_report *report, unsigned format);
-/*
- * Handles a drone's answer to an order: proposes the task's new state, reassigns the task, or has the order
- * repeated. It is an hive_http_done whose `context` is the pending request.
- */
+/* Handles a drone's answer to an order: proposes the task's new state, reassigns the task, or has the order
+ * repeated. It is an hive_http_done whose `context` is the pending request. */
 void control_take_answer(struct hive_http_response *response, void *context);
-/*
- * Proposes that the request's task, which its drone does not have, becomes pending again, so that another
- * drone can get it. Takes over the request.
- */
+/* Proposes that the request's task, which its drone does not have, becomes pending again, so that another
+ * drone can get it. Takes over the request. */
 void control_give_back(struct pending_request *request);
-/*
- * Handles a live drone's refusal of a task: logs `reason`, avoids the drone for a while, and makes the task
- * pending again. Takes over the request.
- */
+/* Handles a live drone's refusal of a task: logs `reason`, avoids the drone for a while, and makes the task
+ * pending again. Takes over the request. */
 void control_take_refusal(struct pending_request *request, int status, const char *reason);
 
 /* ---- data_requests.c ---- */
 
-/*
- * Handles the digest of a drone's copies of data, which came with a heartbeat. Requests the drone's list of
- * copies if the leader's list is outdated, and otherwise sends a deletion or mark that is due.
- */
+/* Handles the digest of a drone's copies of data, which came with a heartbeat. Requests the drone's list of
+ * copies if the leader's list is outdated, and otherwise sends a deletion or mark that is due. */
 void control_take_copies(struct controller *controller, struct live_drone *drone, const char *digest);
 /* Requests the drone's list of copies again. The old list is not used until the new one has arrived. */
 void control_refresh_copies(struct controller *controller, struct live_drone *drone);
-/*
- * Takes the step SCHEDULER_INHERIT for a task: requests that a drone copies an original for the task, or
- * compares the task's data with the copy of its heir.
- */
+/* Takes the step SCHEDULER_INHERIT for a task: requests that a drone copies an original for the task, or
+ * compares the task's data with the copy of its heir. */
 void control_inherit(struct controller *controller, const struct fsm_task *task);
-/*
- * Has the task's data marked with its new generation before the task starts. Returns false if the order to
- * start can be sent now. Returns true if the order must wait, and then takes over the request.
- */
+/* Has the task's data marked with its new generation before the task starts. Returns false if the order to
+ * start can be sent now. Returns true if the order must wait, and then takes over the request. */
 bool control_prepare_data(struct pending_request *request, const struct fsm_task *task,
                           struct live_drone *drone);
 

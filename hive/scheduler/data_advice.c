@@ -1,7 +1,5 @@
-/*
- * Writes the warnings and the advice about data; see state/data.c for the terms. The simulator of services
- * follows the commands in these texts (tests/sim/services/advice.c).
- */
+/* Writes the warnings and the advice about data; see state/data.c for the terms. The simulator of services
+ * follows the commands in these texts (tests/sim/services/advice.c). */
 #include "scheduler/data_advice.h"
 
 #include "base/drone_label.h"
@@ -33,11 +31,9 @@ bool data_describe_loss(const struct scheduler *scheduler, char *text, size_t by
     return false;
 }
 
-/*
- * Returns true if the copy is a stray: a copy that is not the current one, but could be mistaken for it. A
+/* Returns true if the copy is a stray: a copy that is not the current one, but could be mistaken for it. A
  * copy without an identity does not count, as it may still be arriving. An abandoned copy does not count
- * either, as it was left on purpose.
- */
+ * either, as it was left on purpose. */
 static bool is_stray(const struct scheduler *scheduler, const struct live_drone *drone,
                      const struct data_copy *copy)
 {
@@ -151,9 +147,8 @@ static void append_obstacle(const struct fsm *fsm, const struct data_place *plac
                            words_for(place->condition).text);
 }
 
-/*
- * Appends the command with which the owner called `label` takes the files of `other` away from their owner.
- */
+/* Appends the command with which the owner called `label` takes the files of `other` away from their
+ * owner. */
 static void append_takeover(const struct fsm *fsm, const char *label, const struct fsm_data *other,
                             struct hive_buffer *text)
 {
@@ -180,10 +175,8 @@ static void advise_heir(const struct fsm *fsm, const char *label, const struct d
     hive_buffer_format(text, ", and 'hive data abandon %s' starts it empty", label);
 }
 
-/*
- * Appends why the returning owner of an original waits, and the commands that choose between the original and
- * its heir's copy.
- */
+/* Appends why the returning owner of an original waits, and the commands that choose between the original and
+ * its heir's copy. */
 static void advise_choice(const struct fsm *fsm, const char *label, const struct data_place *place,
                           const char *copy_failure, struct hive_buffer *text)
 {

@@ -1,11 +1,9 @@
-/*
- * Decides where a task with data may start; see state/data.c for the overview and the terms.
+/* Decides where a task with data may start; see state/data.c for the overview and the terms.
  *
  * A task starts only on a copy that is marked with its owner and is not older than the generation in the
  * state. A directory without an identity is trusted only on the drone that had it last. New data begins only
  * if no drone reports a copy that could be this owner's, and after a restore only once a user has confirmed
- * that the drones are back.
- */
+ * that the drones are back. */
 #include "scheduler/data_places.h"
 
 _Static_assert(DATA_COPY_NAME_BYTES == FSM_DATA_NAME_BYTES, "a copy can have every owner");
@@ -32,11 +30,9 @@ static bool is_home(const struct fsm_data *data, const struct live_drone *drone)
     return fsm_data_is_home(data, drone->offer.store, drone->address, drone->name);
 }
 
-/*
- * Returns the condition of the drone's copy of the data. The first test that fails decides: whether there is
+/* Returns the condition of the drone's copy of the data. The first test that fails decides: whether there is
  * a copy, whose it is, how old it is, and only then whether it is whole. A user's adoption overrides all
- * tests but the first.
- */
+ * tests but the first. */
 enum data_condition data_condition_on(const struct fsm_data *data, const struct live_drone *drone)
 {
     const struct data_copy *copy = data_copies_find(&drone->copies.list, data->directory);
@@ -110,10 +106,8 @@ bool data_is_usable_on(const struct fsm_data *data, const struct live_drone *dro
 
 enum { RANK_USABLE = 2 };
 
-/*
- * Returns how well the drone serves as the place of the data. A usable copy counts most, and having had the
- * data last breaks a tie. Returns 0 if the drone is suspect, or has neither quality.
- */
+/* Returns how well the drone serves as the place of the data. A usable copy counts most, and having had the
+ * data last breaks a tie. Returns 0 if the drone is suspect, or has neither quality. */
 static int rank(const struct fsm_data *data, const struct live_drone *drone)
 {
     bool had_it = strcmp(data->drone, drone->address) == 0 || strcmp(data->drone_name, drone->name) == 0;
@@ -136,10 +130,8 @@ const struct live_drone *data_place_drone(const struct scheduler *scheduler, con
     return best_rank ? best : NULL;
 }
 
-/*
- * Looks through the drone's copies that may belong to the owner, and records in `place` the highest
- * generation and the newest copy other than the current one.
- */
+/* Looks through the drone's copies that may belong to the owner, and records in `place` the highest
+ * generation and the newest copy other than the current one. */
 static void find_others(const struct fsm *fsm, const struct fsm_data_owner *owner,
                         const struct live_drone *drone, struct data_place *place)
 {
@@ -159,10 +151,8 @@ static void find_others(const struct fsm *fsm, const struct fsm_data_owner *owne
     }
 }
 
-/*
- * Returns the drone that can copy the original `orphan` for an heir, or NULL. The heir's copy becomes
- * current, so it is made only from a copy on which a task could start.
- */
+/* Returns the drone that can copy the original `orphan` for an heir, or NULL. The heir's copy becomes
+ * current, so it is made only from a copy on which a task could start. */
 static const struct live_drone *find_giver(const struct scheduler *scheduler, const struct fsm_data *orphan)
 {
     const struct data_place place = data_place_find(scheduler, &orphan->owner);
@@ -171,10 +161,8 @@ static const struct live_drone *find_giver(const struct scheduler *scheduler, co
     return data_copies_find(&place.drone->copies.list, orphan->directory) ? place.drone : NULL;
 }
 
-/*
- * Fills in `place` for an owner without data: whether it may start empty, or which original it gets a copy
- * of.
- */
+/* Fills in `place` for an owner without data: whether it may start empty, or which original it gets a copy
+ * of. */
 static void judge_new(const struct scheduler *scheduler, const struct fsm_data_owner *owner,
                       struct data_place *place)
 {
@@ -197,12 +185,10 @@ static bool has_usable_copy(const struct live_drone *drone, const struct fsm_dat
     return data_is_usable_on(data, drone) && data_copies_find(&drone->copies.list, data->directory);
 }
 
-/*
- * Records in `place` the heir that keeps a returning owner from starting, if there is one. The owner also
+/* Records in `place` the heir that keeps a returning owner from starting, if there is one. The owner also
  * waits while the heir's copy on the same drone is being deleted. Its start then comes after that deletion,
  * so that the heir gets a new copy next time, instead of starting empty: see is_declined in
- * state/data_heirs.c.
- */
+ * state/data_heirs.c. */
 static void judge_heir(const struct scheduler *scheduler, struct data_place *place)
 {
     const struct fsm_data *heir = fsm_data_heir(scheduler->fsm, place->data);
@@ -219,9 +205,8 @@ static void judge_heir(const struct scheduler *scheduler, struct data_place *pla
                          !fsm_data_is_in_use(scheduler->fsm, heir);
 }
 
-/*
- * Fills in `place` for an owner that has data: the condition of its copy, and whether a task may start on it.
- */
+/* Fills in `place` for an owner that has data: the condition of its copy, and whether a task may start on
+ * it. */
 static void judge_existing(const struct scheduler *scheduler, struct data_place *place)
 {
     const struct fsm *fsm = scheduler->fsm;

@@ -1,7 +1,5 @@
-/*
- * Decides where a task with data may start, by comparing the copies that the drones report with the
- * replicated state. See state/data.c for the overview and the terms.
- */
+/* Decides where a task with data may start, by comparing the copies that the drones report with the
+ * replicated state. See state/data.c for the overview and the terms. */
 #ifndef SCHEDULER_DATA_PLACES_H
 #define SCHEDULER_DATA_PLACES_H
 
@@ -50,23 +48,17 @@ struct data_place {
     bool is_open;
 };
 
-/*
- * Returns where the owner's data is, and whether a task may start on it. The pointers in the result are valid
- * until the loop runs again.
- */
+/* Returns where the owner's data is, and whether a task may start on it. The pointers in the result are valid
+ * until the loop runs again. */
 struct data_place data_place_find(const struct scheduler *scheduler, const struct fsm_data_owner *owner);
 
-/*
- * Returns the drone that has the usable copy of the data, or else the drone that had the data last. Returns
- * NULL if neither is reachable.
- */
+/* Returns the drone that has the usable copy of the data, or else the drone that had the data last. Returns
+ * NULL if neither is reachable. */
 const struct live_drone *data_place_drone(const struct scheduler *scheduler, const struct fsm_data *data);
 
-/*
- * Completes a user's FSM_DATA_ADOPT or FSM_DATA_REPLACE with what only the leader knows: the highest
+/* Completes a user's FSM_DATA_ADOPT or FSM_DATA_REPLACE with what only the leader knows: the highest
  * generation of any copy, and whether the leader sees the copy that is replaced. The command's key must be a
- * full name.
- */
+ * full name. */
 void data_place_complete_adoption(const struct scheduler *scheduler, struct fsm_command *command);
 
 #endif

@@ -1,9 +1,7 @@
-/*
- * The leader's requests to drones about data; see state/data.c for the terms. They list a drone's copies,
+/* The leader's requests to drones about data; see state/data.c for the terms. They list a drone's copies,
  * mark a copy with a new generation, clone a copy for an heir, compare a copy with the heir's, or delete a
  * copy. Each drone has only one such request at a time, so an older list never replaces the result of a
- * change.
- */
+ * change. */
 #include <assert.h>
 #include <inttypes.h>
 
@@ -24,10 +22,9 @@ static void send_to(struct live_drone *drone, struct pending_request *request, c
     control_send_request(request, drone->name, method, path, body, done);
 }
 
-/*
- * Records that a drone has answered `request`, so that it can get its next request about data, and returns
- * the drone. Returns NULL if the drone was removed, or this queen has begun to lead again since the request.
- */
+/* Records that a drone has answered `request`, so that it can get its next request about data, and returns
+ * the drone. Returns NULL if the drone was removed, or this queen has begun to lead again since the
+ * request. */
 static struct live_drone *end_turn(const struct pending_request *request)
 {
     struct live_drone *drone = drone_health_find(&request->controller->drone_health, request->address);
@@ -53,10 +50,8 @@ static void take_list(struct controller *controller, struct drone_copies *copies
     control_run_by(controller, hive_clock_monotonic_ms());
 }
 
-/*
- * Appends a page of a drone's copies to `list`. Returns false if the page does not continue the list in
- * order, or makes the list too long.
- */
+/* Appends a page of a drone's copies to `list`. Returns false if the page does not continue the list in
+ * order, or makes the list too long. */
 static bool add_page(struct data_copies *list, const struct data_copies *page)
 {
     /* If the list changes before its last page, the digest in the next heartbeat differs from this one. */
@@ -133,10 +128,8 @@ static void on_marked(struct hive_http_response *response, void *context)
     }
 }
 
-/*
- * Returns true if the drone's copy may be marked with the issued generation: the generation is meant for this
- * drone, and the copy is usable and has no higher generation.
- */
+/* Returns true if the drone's copy may be marked with the issued generation: the generation is meant for this
+ * drone, and the copy is usable and has no higher generation. */
 static bool can_mark(const struct fsm_data *data, const struct live_drone *drone)
 {
     const struct data_copy *copy = data_copies_find(&drone->copies.list, data->directory);
@@ -181,11 +174,9 @@ static void send_mark(struct pending_request *request, const struct fsm_data *da
     post_mark(request, drone, &mark, on_marked);
 }
 
-/*
- * Returns true if the order that starts the task must itself create the data's directory. That is the case
+/* Returns true if the order that starts the task must itself create the data's directory. That is the case
  * for new data that was assigned to a drone that could not mark data then. It holds even if the drone has
- * been upgraded since; the mark then follows later.
- */
+ * been upgraded since; the mark then follows later. */
 static bool is_created_by_order(const struct fsm_data *data, const struct fsm_task *task,
                                 const struct live_drone *drone)
 {
@@ -222,11 +213,9 @@ static void on_dismissed(struct hive_http_response *response, void *context)
     control_finish_request(context);
 }
 
-/*
- * Sends the drone the next mark for which no start waits. Such marks give data of format 4 and adopted data
+/* Sends the drone the next mark for which no start waits. Such marks give data of format 4 and adopted data
  * their identity. They also mark a copy as dismissed if a user has knowingly replaced it, since the state
- * knows that only until the next restore.
- */
+ * knows that only until the next restore. */
 static void mark_next(struct controller *controller, const struct fsm *fsm, struct live_drone *drone)
 {
     for (size_t i = 0; i < drone->copies.list.count && !drone->copies.request; i++) {
@@ -249,10 +238,8 @@ static void mark_next(struct controller *controller, const struct fsm *fsm, stru
 
 /* ---- heirs ---- */
 
-/*
- * Writes the name of the directory for the heir's copy of `source` to `directory`. Every leader computes the
- * same name, and the name changes once the source has been used again.
- */
+/* Writes the name of the directory for the heir's copy of `source` to `directory`. Every leader computes the
+ * same name, and the name changes once the source has been used again. */
 static void name_clone(const struct fsm_data *source, const char *heir,
                        char directory[DATA_COPY_DIRECTORY_BYTES])
 {
@@ -261,10 +248,8 @@ static void name_clone(const struct fsm_data *source, const char *heir,
              bytes_hash(hash, heir, strlen(heir)) >> 24);
 }
 
-/*
- * Proposes that the clone which the drone has finished becomes the heir's data. If the original has changed
- * since the request, the step is repeated instead.
- */
+/* Proposes that the clone which the drone has finished becomes the heir's data. If the original has changed
+ * since the request, the step is repeated instead. */
 static void propose_inheritance(struct pending_request *request, const struct live_drone *drone)
 {
     char directory[DATA_COPY_DIRECTORY_BYTES] = "";
@@ -289,10 +274,8 @@ static void propose_inheritance(struct pending_request *request, const struct li
                                                    .generation = place.generation});
 }
 
-/*
- * Proposes to delete the copy that an heir has not changed, unless the heir has started again since the
- * comparison. The original has the same files, and its owner can then start without a question.
- */
+/* Proposes to delete the copy that an heir has not changed, unless the heir has started again since the
+ * comparison. The original has the same files, and its owner can then start without a question. */
 static void propose_deletion(struct pending_request *request)
 {
     char key[FSM_FULL_NAME_BYTES];
@@ -376,10 +359,9 @@ static void on_deleted(struct hive_http_response *response, void *context)
         control_finish_request(request); /* the next heartbeat repeats it */
 }
 
-/*
- * Requests that the drone deletes the next data that is to be deleted and that the drone had last. Only the
- * current copy is deleted. If anything else is in its place, that stays, and the deletion is only recorded.
- */
+/* Requests that the drone deletes the next data that is to be deleted and that the drone had last. Only the
+ * current copy is deleted. If anything else is in its place, that stays, and the deletion is only
+ * recorded. */
 static void delete_next(struct controller *controller, const struct fsm *fsm, struct live_drone *drone)
 {
     const struct fsm_data *data = fsm_data_next_deleting(fsm, NULL);
@@ -403,10 +385,8 @@ static void delete_next(struct controller *controller, const struct fsm *fsm, st
     hive_buffer_finish(&path);
 }
 
-/*
- * Sends the drone the next deletion or mark for which no task waits. At most one such request follows each
- * heartbeat, as it may fail again.
- */
+/* Sends the drone the next deletion or mark for which no task waits. At most one such request follows each
+ * heartbeat, as it may fail again. */
 static void tend(struct controller *controller, struct live_drone *drone)
 {
     const struct fsm *fsm = queen_state(controller->config.queen);

@@ -28,11 +28,9 @@ void control_close_clients(struct controller *controller)
     }
 }
 
-/*
- * Passes a drone's response on to the request's callback. After a 401, it switches the drone to the key of
+/* Passes a drone's response on to the request's callback. After a 401, it switches the drone to the key of
  * the other token for the next request, since a drone has the key of either token while the cluster's token
- * is being changed.
- */
+ * is being changed. */
 static void on_answered(struct hive_http_response *response, void *context)
 {
     const struct pending_request *request = context;
@@ -79,10 +77,8 @@ void control_send_request(struct pending_request *request, const char *name, con
     free(url);
 }
 
-/*
- * Appends a port that a drone has reported to the report's list, in the form "http=80". A port with an
- * invalid name or number, or one that does not fit, is ignored.
- */
+/* Appends a port that a drone has reported to the report's list, in the form "http=80". A port with an
+ * invalid name or number, or one that does not fit, is ignored. */
 static void add_port(struct drone_report *report, const cJSON *port)
 {
     static const char allowed[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_";

@@ -1,7 +1,5 @@
-/*
- * Sends heartbeats to drones, and the requests that follow from their answers: stops of stray tasks, and the
- * table of published ports.
- */
+/* Sends heartbeats to drones, and the requests that follow from their answers: stops of stray tasks, and the
+ * table of published ports. */
 #include <inttypes.h>
 
 #include "client/health.h"
@@ -11,17 +9,14 @@
 #include "hive/memory.h"
 #include "scheduler/control.h"
 
-/*
- * The most warnings of one drone that are kept and shown in each answer to /healthz. Real drones have fewer.
- */
+/* The most warnings of one drone that are kept and shown in each answer to /healthz. Real drones have
+ * fewer. */
 #define WARNINGS 16
 
 /* ---- strays ---- */
 
-/*
- * A drone that was lost and comes back can still run programs that were given to another drone, or that have
- * ended for the cluster. These strays are stopped, and until then the drone gets no new tasks.
- */
+/* A drone that was lost and comes back can still run programs that were given to another drone, or that have
+ * ended for the cluster. These strays are stopped, and until then the drone gets no new tasks. */
 
 static void on_stray_confirmed(const struct queen_answer *answer, void *context);
 
@@ -43,11 +38,9 @@ static void on_stray_stopped(struct hive_http_response *response, void *context)
         control_finish_request(request);
 }
 
-/*
- * Returns true if the task with this number, which the drone at `address` runs, is unknown or is not assigned
+/* Returns true if the task with this number, which the drone at `address` runs, is unknown or is not assigned
  * to that drone. Fills in `task`; for an unknown task, it only sets the attempt to HIVE_ALL_ATTEMPTS. Text
- * tasks do not count, since they are printed in a moment and cannot be stopped.
- */
+ * tasks do not count, since they are printed in a moment and cannot be stopped. */
 static bool is_stray(const struct fsm *fsm, const char *address, uint64_t number, struct fsm_task *task)
 {
     if (!fsm_task_get(fsm, number, task)) {
@@ -57,13 +50,11 @@ static bool is_stray(const struct fsm *fsm, const char *address, uint64_t number
     return task->spec.size > 0 && (!fsm_task_is_on_drone(task) || strcmp(task->drone, address) != 0);
 }
 
-/*
- * Sends a stop for the next task in the request's list that is still a stray, or ends the request if none is
+/* Sends a stop for the next task in the request's list that is still a stray, or ends the request if none is
  * left. The state in `answer` has all that was committed before the drone answered.
  *
  * Each stop waits for the answer to the previous one. A drone that closes its connections would otherwise
- * make the leader open 20 at once, which takes 0.1 s with TLS.
- */
+ * make the leader open 20 at once, which takes 0.1 s with TLS. */
 static void on_stray_confirmed(const struct queen_answer *answer, void *context)
 {
     struct pending_request *request = context;
@@ -99,10 +90,8 @@ struct running {
     const struct live_drone *drone;
 };
 
-/*
- * Returns true if the task is a new instance of a service that still has outdated instances. Such an update
- * depends on whether its new instances are ending, which a heartbeat does not show.
- */
+/* Returns true if the task is a new instance of a service that still has outdated instances. Such an update
+ * depends on whether its new instances are ending, which a heartbeat does not show. */
 static bool is_in_update(const struct fsm *fsm, const struct fsm_task *task)
 {
     struct fsm_task service;
@@ -110,10 +99,8 @@ static bool is_in_update(const struct fsm *fsm, const struct fsm_task *task)
            task->changed_index == service.changed_index;
 }
 
-/*
- * Compares the tasks that a heartbeat reports as running with the state. It postpones the next query about
- * each task that belongs on the drone, and begins to stop the strays.
- */
+/* Compares the tasks that a heartbeat reports as running with the state. It postpones the next query about
+ * each task that belongs on the drone, and begins to stop the strays. */
 static void take_running(const struct queen_answer *answer, void *context)
 {
     const struct running *running = context;
@@ -129,10 +116,8 @@ static void take_running(const struct queen_answer *answer, void *context)
         uint64_t number = fsm_task_number(health->running_tasks[i]);
         if (number == 0)
             continue;
-        /*
-         * A task needs a request of its own only if the next heartbeat does not list it. But a drone must not
-         * hide the end of tasks that run elsewhere.
-         */
+        /* A task needs a request of its own only if the next heartbeat does not list it. But a drone must not
+         * hide the end of tasks that run elsewhere. */
         if (fsm_task_get(answer->fsm, number, &task) && strcmp(task.drone, address) == 0 &&
             !is_in_update(answer->fsm, &task))
             scheduler_confirm(&controller->scheduler, number, controller->config.heartbeat_ms,
@@ -193,10 +178,9 @@ static void take_warnings(struct live_drone *drone, const struct hive_health *he
     drone->warnings = json.data; /* NULL: none */
 }
 
-/*
- * Sets or clears the drone's warning about signatures after a failed heartbeat. The warning stands for as
- * long as something at the drone's address rejects the signature, or gives an answer that cannot be trusted.
- */
+/* Sets or clears the drone's warning about signatures after a failed heartbeat. The warning stands for as
+ * long as something at the drone's address rejects the signature, or gives an answer that cannot be
+ * trusted. */
 static void warn_of_signature(struct live_drone *drone, const struct hive_http_response *response)
 {
     static const char warning[] =
@@ -209,11 +193,9 @@ static void warn_of_signature(struct live_drone *drone, const struct hive_http_r
     drone->warnings = is_unsigned ? hive_strdup(warning) : NULL;
 }
 
-/*
- * Logs a warning if an order to the drone has timed out and its heartbeat does not list that task. A timeout
+/* Logs a warning if an order to the drone has timed out and its heartbeat does not list that task. A timeout
  * is normal if the drone has the task, since it may answer only once the program is healthy. Otherwise the
- * order may still arrive, so no other drone can get the task while this one answers heartbeats.
- */
+ * order may still arrive, so no other drone can get the task while this one answers heartbeats. */
 static void warn_of_lost_order(struct live_drone *drone, const struct hive_health *health, int64_t now_ms)
 {
     uint64_t task = drone->unanswered_task;
@@ -233,11 +215,9 @@ static bool is_of_other_cluster(const struct controller *controller, const struc
     return *health->cluster && strtoull(health->cluster, NULL, 16) != controller->cluster;
 }
 
-/*
- * Returns true if the drone has left for another cluster: it reports another cluster's id, and has not
+/* Returns true if the drone has left for another cluster: it reports another cluster's id, and has not
  * registered here for as long as it takes to count as lost. A drone that is coming here from another cluster
- * registers for a while before it accepts this one.
- */
+ * registers for a while before it accepts this one. */
 static bool has_moved(struct controller *controller, const struct live_drone *drone,
                       const struct hive_health *health, int64_t now_ms)
 {
@@ -245,10 +225,8 @@ static bool has_moved(struct controller *controller, const struct live_drone *dr
            now_ms - drone->renewed_ms >= drone_health_lost_ms(&controller->drone_health);
 }
 
-/*
- * Handles a drone's answer to a heartbeat: records whether the drone is alive, and takes over its resources,
- * warnings, copies of data and running tasks.
- */
+/* Handles a drone's answer to a heartbeat: records whether the drone is alive, and takes over its resources,
+ * warnings, copies of data and running tasks. */
 static void on_heartbeat(struct hive_http_response *response, void *context)
 {
     struct pending_request *request = context;

@@ -1,7 +1,5 @@
-/*
- * Handles a drone's answer to an order about a task. The answer is read as a report, order_outcome decides
- * what the report means, and control_take_answer acts on that.
- */
+/* Handles a drone's answer to an order about a task. The answer is read as a report, order_outcome decides
+ * what the report means, and control_take_answer acts on that. */
 #include "hive/clock.h"
 #include "hive/log.h"
 #include "scheduler/control.h"
@@ -14,10 +12,8 @@ static void set_end(struct drone_report *report, enum fsm_task_state state, cons
     snprintf(report->detail, sizeof report->detail, "%s", detail);
 }
 
-/*
- * Fills in `report` from a drone's answer. A task that the drone rejects, has forgotten, or has stopped
- * without an order is reported as failed or lost.
- */
+/* Fills in `report` from a drone's answer. A task that the drone rejects, has forgotten, or has stopped
+ * without an order is reported as failed or lost. */
 static void read_answer(const struct pending_request *order, const struct hive_http_response *response,
                         struct drone_report *report)
 {
@@ -32,10 +28,8 @@ static void read_answer(const struct pending_request *order, const struct hive_h
         set_end(report, FSM_TASK_LOST, "its drone has lost its data");
 }
 
-/*
- * Returns true if the report newly shows that the program has started without being ready, or that the drone
- * has restarted it.
- */
+/* Returns true if the report newly shows that the program has started without being ready, or that the drone
+ * has restarted it. */
 static bool has_progress(const struct pending_request *order, const struct drone_report *report)
 {
     if (!order->is_program || order->is_stop)
@@ -126,10 +120,8 @@ static void refuse(struct pending_request *request, const struct hive_http_respo
     control_take_refusal(request, response->status, *report->detail ? report->detail : problem.detail);
 }
 
-/*
- * Records the health of a task whose state has not changed, and schedules the next query about the task.
- * Health is not replicated: only the leader keeps it.
- */
+/* Records the health of a task whose state has not changed, and schedules the next query about the task.
+ * Health is not replicated: only the leader keeps it. */
 static void take_health(struct pending_request *request, const struct drone_report *report)
 {
     struct controller *controller = request->controller;
@@ -144,10 +136,8 @@ static void take_health(struct pending_request *request, const struct drone_repo
     control_repeat_after(request, scheduler_pause(scheduler, request->task, request->longest_pause_ms));
 }
 
-/*
- * Handles an order that got no answer, and has it repeated. If the first order never left this queen, records
- * that the drone cannot have the task.
- */
+/* Handles an order that got no answer, and has it repeated. If the first order never left this queen, records
+ * that the drone cannot have the task. */
 static void take_silence(struct pending_request *request, const struct hive_http_response *response,
                          struct live_drone *drone)
 {

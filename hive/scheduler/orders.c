@@ -5,10 +5,8 @@
 #include "hive/signature.h"
 #include "scheduler/control.h"
 
-/*
- * Appends the start of an order's JSON object to `body`: the attempt, the cluster and the term. The term lets
- * drones refuse the orders of a queen that no longer leads.
- */
+/* Appends the start of an order's JSON object to `body`: the attempt, the cluster and the term. The term lets
+ * drones refuse the orders of a queen that no longer leads. */
 static void begin_order(const struct controller *controller, uint32_t attempt, struct hive_buffer *body)
 {
     hive_buffer_format(body, "{\"attempt\":%" PRIu32 ",\"cluster\":\"%016" PRIx64 "\",\"term\":%" PRIu64,
@@ -28,10 +26,8 @@ void control_send_stop(struct pending_request *request, const char *drone, uint6
     hive_buffer_finish(&body);
 }
 
-/*
- * Appends the task's description to an order, encrypted with the drone's key. Only the drone may read the
- * program and its environment, and somebody else may listen at the address of a drone that has died.
- */
+/* Appends the task's description to an order, encrypted with the drone's key. Only the drone may read the
+ * program and its environment, and somebody else may listen at the address of a drone that has died. */
 static void append_program(struct pending_request *request, const struct fsm_task *task, const char *drone,
                            struct hive_buffer *body)
 {
@@ -45,10 +41,8 @@ static void append_program(struct pending_request *request, const struct fsm_tas
     hive_buffer_finish(&program);
 }
 
-/*
- * Appends the members of an order that say how the drone runs the task: how long it keeps the program without
- * a leader, whether it restarts the program, and which data the program gets. Older drones ignore them.
- */
+/* Appends the members of an order that say how the drone runs the task: how long it keeps the program without
+ * a leader, whether it restarts the program, and which data the program gets. Older drones ignore them. */
 static void append_terms(struct controller *controller, const struct fsm_task *task, struct hive_buffer *body)
 {
     const struct scheduler_item *item = scheduler_find(&controller->scheduler, task->number);

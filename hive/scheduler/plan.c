@@ -1,13 +1,11 @@
-/*
- * The rule that chooses the next step of a service; see plan.h.
+/* The rule that chooses the next step of a service; see plan.h.
  *
  * An instance is unwanted if it is outdated or on a draining drone. It is crowded if it shares its drone with
  * another instance while some drone has none. With start-first, such an instance gets a spare: an extra
  * instance that will replace it. Once the spare is up, the service has one instance too many, and loses the
  * one that it needs least, just as after scaling down. With stop-first, or without room, an unwanted instance
  * is stopped first. Then the service has one too few, just as after scaling up. Only one working instance is
- * replaced at a time.
- */
+ * replaced at a time. */
 #include "scheduler/plan.h"
 
 #include <assert.h>
@@ -35,10 +33,8 @@ static bool is_needed_less(const struct plan_service *service, const struct plan
     return a->number > b->number;
 }
 
-/*
- * Returns the instance that the service needs least among those that pass the filter, or NULL if there is
- * none. `except` and instances that are stopping are left out. A NULL filter passes all instances.
- */
+/* Returns the instance that the service needs least among those that pass the filter, or NULL if there is
+ * none. `except` and instances that are stopping are left out. A NULL filter passes all instances. */
 static const struct plan_instance *least(const struct plan_service *service, filter *passes,
                                          const struct plan_instance *except)
 {
@@ -82,9 +78,8 @@ static bool is_newcomer(const struct plan_service *service, const struct plan_in
     return instance->health < PLAN_UP && !is_unwanted(service, instance);
 }
 
-/*
- * Returns true if some drone has room for a replacement, and the instance is not tied to its drone by data.
- */
+/* Returns true if some drone has room for a replacement, and the instance is not tied to its drone by
+ * data. */
 static bool has_room_elsewhere(const struct plan_service *service, const struct plan_instance *instance)
 {
     return service->has_room && !(service->has_data && instance->slot);
@@ -96,10 +91,8 @@ static bool is_replaceable(const struct plan_service *service, const struct plan
     return is_unwanted(service, instance) && (has_room_elsewhere(service, instance) || instance->frees_room);
 }
 
-/*
- * Returns true if stopping the instance loses nothing: its slot of data is beyond the wanted number, or it is
- * outdated and does not work.
- */
+/* Returns true if stopping the instance loses nothing: its slot of data is beyond the wanted number, or it is
+ * outdated and does not work. */
 static bool is_useless(const struct plan_service *service, const struct plan_instance *instance)
 {
     if (service->has_data && instance->slot > service->replicas)
@@ -108,11 +101,9 @@ static bool is_useless(const struct plan_service *service, const struct plan_ins
                                                                        is_replaceable(service, instance)));
 }
 
-/*
- * Returns true if no other instance may be replaced until this one is up. An instance that only lacks room is
+/* Returns true if no other instance may be replaced until this one is up. An instance that only lacks room is
  * not awaited, since that would halt an update for ever. Instances with data are awaited even then, as they
- * may depend on a majority of them.
- */
+ * may depend on a majority of them. */
 static bool is_awaited(const struct plan_service *service, const struct plan_instance *instance)
 {
     if (instance->health == PLAN_DOWN || (service->has_data && instance->health < PLAN_READY))
@@ -120,9 +111,8 @@ static bool is_awaited(const struct plan_service *service, const struct plan_ins
     return is_newcomer(service, instance) && (instance->health != PLAN_HOMELESS || instance->has_failed);
 }
 
-/*
- * Returns true if `spare` is starting or ready, has not failed, and replaces an instance that shares a drone.
- */
+/* Returns true if `spare` is starting or ready, has not failed, and replaces an instance that shares a
+ * drone. */
 static bool relieves_crowd(const struct plan_service *service, const struct plan_instance *spare)
 {
     if (!spare->replaces || spare->has_failed ||
@@ -197,10 +187,8 @@ static struct census take_census(const struct plan_service *service)
     return census;
 }
 
-/*
- * Returns the next step in replacing an unwanted or crowded instance, or the instance that the replacement
- * waits for. It is called when the number of instances is right.
- */
+/* Returns the next step in replacing an unwanted or crowded instance, or the instance that the replacement
+ * waits for. It is called when the number of instances is right. */
 static struct plan replace(const struct plan_service *service, const struct census *census)
 {
     const struct plan_instance *forced = least(service, is_forced, NULL), *found;

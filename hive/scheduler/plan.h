@@ -37,15 +37,11 @@ struct plan_instance {
 struct plan_service {
     uint32_t replicas;
     bool is_start_first, has_data;
-    /*
-     * Whether the present revision still waits for FSM_STEP_COMPLETE, and whether there is a good revision to
-     * return to.
-     */
+    /* Whether the present revision still waits for FSM_STEP_COMPLETE, and whether there is a good revision to
+     * return to. */
     bool is_on_trial, can_roll_back;
-    /*
-     * Whether any drone can take a new instance, and whether a drone can that has no instance and has been
-     * there for a while.
-     */
+    /* Whether any drone can take a new instance, and whether a drone can that has no instance and has been
+     * there for a while. */
     bool has_room, has_empty_drone;
     struct plan_instance *instances;
     size_t count;
@@ -64,9 +60,8 @@ struct plan {
     enum fsm_step step;
     /* The instance that the step is about or, without a step, the instance that is awaited; or NULL. */
     const struct plan_instance *instance;
-    /*
-     * For FSM_STEP_START: the number of instances to start, and for a service with data the slot of the one.
-     */
+    /* For FSM_STEP_START: the number of instances to start, and for a service with data the slot of the
+     * one. */
     uint32_t count, slot;
     /* Why the service makes no progress, if there is no step. */
     enum plan_obstacle obstacle;

@@ -20,9 +20,8 @@ struct policy {
     uint32_t format;
 };
 
-/*
- * Fills in `policy` from the task's kind and description. The description was checked when it was submitted.
- */
+/* Fills in `policy` from the task's kind and description. The description was checked when it was
+ * submitted. */
 void policy_read(const struct fsm_task *task, struct policy *policy);
 
 #endif

@@ -1,7 +1,5 @@
-/*
- * Describes the progress of services and drains. It is derived from the same view and the same rule (plan.h)
- * as the leader's steps, so the two agree.
- */
+/* Describes the progress of services and drains. It is derived from the same view and the same rule (plan.h)
+ * as the leader's steps, so the two agree. */
 #include "scheduler/progress.h"
 
 #include <inttypes.h>
@@ -93,10 +91,8 @@ static void describe_wait(struct scheduler *scheduler, const struct fsm_task *se
                                           : states[plan->instance->health]);
 }
 
-/*
- * Appends to `text` what keeps clients from a published port of the service, if anything does. Returns true
- * if a drone cannot open such a port.
- */
+/* Appends to `text` what keeps clients from a published port of the service, if anything does. Returns true
+ * if a drone cannot open such a port. */
 static bool describe_ports(const struct drone_health *health, const struct fsm_task *service,
                            struct hive_buffer *text)
 {
@@ -210,10 +206,8 @@ static void note_success(const struct fsm_task_event *event, void *context)
         *(bool *)context = event->state == FSM_TASK_SUCCEEDED;
 }
 
-/*
- * Records in the drain's progress why a task is not up on another drone yet, if it is not. The task has left
- * the draining drone, or replaces one that has.
- */
+/* Records in the drain's progress why a task is not up on another drone yet, if it is not. The task has left
+ * the draining drone, or replaces one that has. */
 static void check_arrival(struct drain *drain, const struct fsm_task *task)
 {
     char reason[HIVE_ERROR_BYTES];
@@ -240,10 +234,8 @@ static bool check_successor(const struct fsm_task *task, void *context)
     return true;
 }
 
-/*
- * Records in the drain's progress how far the replacement of an ended instance has come. It checks each
- * service only once in a row.
- */
+/* Records in the drain's progress how far the replacement of an ended instance has come. It checks each
+ * service only once in a row. */
 static void check_replaced(struct drain *drain, const struct fsm_task *task, const struct fsm_task *service)
 {
     if (drain->replaced_service == service->number)
@@ -255,10 +247,8 @@ static void check_replaced(struct drain *drain, const struct fsm_task *task, con
     fsm_task_each_instance(drain->scheduler->fsm, service->number, check_successor, drain);
 }
 
-/*
- * Records in the drain's progress why an instance is still on the drone. It checks each service only once in
- * a row.
- */
+/* Records in the drain's progress why an instance is still on the drone. It checks each service only once in
+ * a row. */
 static void check_staying(struct drain *drain, const struct fsm_task *task, const struct fsm_task *service)
 {
     struct hive_buffer text = {0};

@@ -27,16 +27,13 @@ struct drain_progress {
     char text[HIVE_ERROR_BYTES];
 };
 
-/*
- * Fills in how far the drain of the drone at `address` has come. The drone need not be registered any more.
- */
+/* Fills in how far the drain of the drone at `address` has come. The drone need not be registered any
+ * more. */
 void progress_of_drain(struct scheduler *scheduler, const char *address, int64_t now_ms,
                        struct drain_progress *progress);
 
-/*
- * Returns why no drone takes a pending task or a new instance of a service, or NULL if a drone can take it.
- * The result is a constant text or `text`.
- */
+/* Returns why no drone takes a pending task or a new instance of a service, or NULL if a drone can take it.
+ * The result is a constant text or `text`. */
 const char *progress_explain_pending(struct scheduler *scheduler, const struct fsm_task *task,
                                      char text[HIVE_ERROR_BYTES]);
 

@@ -1,7 +1,5 @@
-/*
- * Builds the table of published ports and sends it to the drones; see publisher.h. The drones are visited in
- * rounds, and only after a change, so nothing is sent while no port is published.
- */
+/* Builds the table of published ports and sends it to the drones; see publisher.h. The drones are visited in
+ * rounds, and only after a change, so nothing is sent while no port is published. */
 #include "scheduler/publisher.h"
 
 #include <errno.h>
@@ -41,14 +39,11 @@ struct publisher {
     char *fields;
     char digest[DRONE_PUBLISHED_BYTES];
     uint64_t index, version;
-    /*
-     * Whether the table must be built again, whether a stop is delayed, and whether another round is needed.
-     */
+    /* Whether the table must be built again, whether a stop is delayed, and whether another round is
+     * needed. */
     bool is_stale, is_delaying, needs_round;
-    /*
-     * Whether a round is under way, and whether it repeats requests to drones that still have connections to
-     * removed programs. `cursor` is the last drone that it has visited.
-     */
+    /* Whether a round is under way, and whether it repeats requests to drones that still have connections to
+     * removed programs. `cursor` is the last drone that it has visited. */
     bool is_in_round, is_polling;
     char cursor[HIVE_ADDRESS_BYTES];
     int64_t next_round_ms;
@@ -187,10 +182,8 @@ bool publisher_set_unhealthy(struct publisher *publisher, uint64_t number, bool 
     return true;
 }
 
-/*
- * Writes the address at which the task's program listens for the port called `name` to `target`. Returns
- * false if the task has no such port, or no drone.
- */
+/* Writes the address at which the task's program listens for the port called `name` to `target`. Returns
+ * false if the task has no such port, or no drone. */
 static bool find_target(const struct fsm_task *task, const char *name, char target[HIVE_ADDRESS_BYTES])
 {
     struct hive_address address;
@@ -211,9 +204,8 @@ static uint64_t owner_of(const struct fsm_task *task)
     return task->service ? task->service : task->number;
 }
 
-/*
- * Returns the task's name, or if it has none, the id of its service or of itself, which is written to `id`.
- */
+/* Returns the task's name, or if it has none, the id of its service or of itself, which is written to
+ * `id`. */
 static const char *name_of(const struct fsm_task *task, char id[HIVE_ID_BYTES])
 {
     fsm_task_id(owner_of(task), id);
@@ -266,10 +258,8 @@ struct table {
     struct hive_error problem;
 };
 
-/*
- * Returns the table's listener at this address, and adds one for the task if there is none. Returns NULL if
- * the table is full.
- */
+/* Returns the table's listener at this address, and adds one for the task if there is none. Returns NULL if
+ * the table is full. */
 static struct listener *find_or_add(struct table *table, const struct fsm_task *task, const char *address)
 {
     char id[HIVE_ID_BYTES];
@@ -289,10 +279,8 @@ static struct listener *find_or_add(struct table *table, const struct fsm_task *
     return listener;
 }
 
-/*
- * Adds one published port of a task to the table, or records in the table why that is impossible. A program
- * whose drone is lost, or whose check fails, may still work, so it stays as a backup.
- */
+/* Adds one published port of a task to the table, or records in the table why that is impossible. A program
+ * whose drone is lost, or whose check fails, may still work, so it stays as a backup. */
 static void add_port(struct table *table, const struct fsm_task *task, bool is_unhealthy, const cJSON *port)
 {
     char target[HIVE_ADDRESS_BYTES], id[HIVE_ID_BYTES];
@@ -310,9 +298,8 @@ static void add_port(struct table *table, const struct fsm_task *task, bool is_u
     }
 }
 
-/*
- * Makes `table` the publisher's current table, with a new version if it has changed. Frees the table's rows.
- */
+/* Makes `table` the publisher's current table, with a new version if it has changed. Frees the table's
+ * rows. */
 static void set_table(struct publisher *publisher, struct table *table, const struct fsm *fsm)
 {
     struct hive_buffer fields = {0};
@@ -332,9 +319,8 @@ static void set_table(struct publisher *publisher, struct table *table, const st
     publisher->fields = hive_buffer_take(&fields);
 }
 
-/*
- * Builds the table of published ports from the state, and records in which version each leaving task is gone.
- */
+/* Builds the table of published ports from the state, and records in which version each leaving task is
+ * gone. */
 static void build(struct publisher *publisher, const struct fsm *fsm)
 {
     struct table table = {.rows = cJSON_CreateArray()};
@@ -361,10 +347,8 @@ void publisher_append(const struct publisher *publisher, struct hive_buffer *jso
 
 /* ---- drones ---- */
 
-/*
- * Returns true if the drone may be forwarding published ports. Any drone may that is not suspect and has not
- * answered this leader yet.
- */
+/* Returns true if the drone may be forwarding published ports. Any drone may that is not suspect and has not
+ * answered this leader yet. */
 static bool may_forward(const struct live_drone *drone)
 {
     return !drone->is_suspect && (!drone->was_seen || drone->offer.protocol >= POLICY_PROTOCOL);
@@ -437,9 +421,8 @@ void publisher_seen(struct publisher *publisher, struct live_drone *drone, const
     publisher->needs_round |= needs_table(publisher, drone);
 }
 
-/*
- * Returns true if a drone may still forward connections to `target`, the address of a leaving task's program.
- */
+/* Returns true if a drone may still forward connections to `target`, the address of a leaving task's
+ * program. */
 static bool is_in_use(const struct publisher *publisher, const struct entry *entry, const char *target)
 {
     char quoted[HIVE_ADDRESS_BYTES + 2];

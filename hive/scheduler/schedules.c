@@ -1,7 +1,5 @@
-/*
- * Decides when a schedule starts a run. One run serves all due times up to its start, so an outage or a long
- * run is followed by only one run.
- */
+/* Decides when a schedule starts a run. One run serves all due times up to its start, so an outage or a long
+ * run is followed by only one run. */
 #include "scheduler/schedules.h"
 
 #include <assert.h>
@@ -9,12 +7,10 @@
 
 #include "base/cron.h"
 
-/*
- * Returns the time up to which a schedule counts as served when its recorded time lies in the future. That
+/* Returns the time up to which a schedule counts as served when its recorded time lies in the future. That
  * happens if the clock was set back, or this leader's clock is behind that of the last leader. The schedule
  * continues by the new time, but leaves out a due time that would follow its last run within half of its
- * period.
- */
+ * period. */
 static int64_t served_after_correction_ms(const struct fsm *fsm, const struct fsm_schedule *schedule,
                                           struct schedules_clock clock)
 {
@@ -29,11 +25,9 @@ static int64_t served_after_correction_ms(const struct fsm *fsm, const struct fs
     return due_ms - ran_ms < period_ms / 2 ? due_ms : clock.now_ms;
 }
 
-/*
- * Returns the time on the wall clock up to which the schedule is served. Before its first step, that is the
+/* Returns the time on the wall clock up to which the schedule is served. Before its first step, that is the
  * time of its last change, converted from the clock of the state. A client's command has no time of the wall
- * clock, since a repetition must have the same bytes.
- */
+ * clock, since a repetition must have the same bytes. */
 static int64_t served_ms(const struct fsm_schedule *schedule, struct schedules_clock clock)
 {
     if (!schedule->served_ms)

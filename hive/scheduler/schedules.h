@@ -10,26 +10,20 @@ struct schedules_clock {
     int64_t now_ms, ahead_ms;
 };
 
-/*
- * A schedule's next due time, kept so that the time zone is not read again until the schedule changes. It
- * must be zeroed at first.
- */
+/* A schedule's next due time, kept so that the time zone is not read again until the schedule changes. It
+ * must be zeroed at first. */
 struct schedules_cache {
     uint64_t changed_index;
     int64_t due_ms;
 };
 
-/*
- * Returns the schedule's first due time that was not served, which can be in the past. Returns 0 and sets
- * `error` if this machine does not know the time zone.
- */
+/* Returns the schedule's first due time that was not served, which can be in the past. Returns 0 and sets
+ * `error` if this machine does not know the time zone. */
 int64_t schedules_due_ms(const struct fsm_task *schedule, struct schedules_clock clock,
                          struct hive_error *error);
 
-/*
- * Decides the next step of a schedule, which starts a run or records the time up to which it is served, and
- * writes it to `command`. Returns true if the command should be proposed now.
- */
+/* Decides the next step of a schedule, which starts a run or records the time up to which it is served, and
+ * writes it to `command`. Returns true if the command should be proposed now. */
 bool schedules_plan(const struct fsm *fsm, const struct fsm_task *schedule, struct schedules_clock clock,
                     struct schedules_cache *cache, struct fsm_command *command);
 

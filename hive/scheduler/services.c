@@ -1,8 +1,6 @@
-/*
- * Turns the plans for services into commands; see services.h. A service is planned again when one of its
+/* Turns the plans for services into commands; see services.h. A service is planned again when one of its
  * instances changes. Only a service that waits for room, or has instances that share a drone, is also planned
- * by the clock.
- */
+ * by the clock. */
 #include "scheduler/services.h"
 
 #include <assert.h>
@@ -78,10 +76,8 @@ static bool add_instance(const struct fsm_task *task, void *context)
     return true;
 }
 
-/*
- * Records in the view whether a drone has room for a new instance, and whether an empty drone could take a
- * crowded one.
- */
+/* Records in the view whether a drone has room for a new instance, and whether an empty drone could take a
+ * crowded one. */
 static void find_room(struct scheduler *scheduler, int64_t now_ms, struct service_view *view)
 {
     struct plan_service *service = &view->service;
@@ -155,10 +151,9 @@ static bool is_due(const struct scheduler *scheduler, const struct fsm_task *ser
     return plan->step && (!view->is_incomplete || !plan->instance);
 }
 
-/*
- * Reserves the room on a drone that the planned step relies on, so that other tasks cannot take it. If the
- * step stops a failed spare, pauses the spreading of the service instead, so that the spare is not repeated.
- */
+/* Reserves the room on a drone that the planned step relies on, so that other tasks cannot take it. If the
+ * step stops a failed spare, pauses the spreading of the service instead, so that the spare is not
+ * repeated. */
 static void prepare(struct scheduler *scheduler, struct scheduler_item *item, const struct service_view *view,
                     const struct plan *plan, int64_t now_ms)
 {
@@ -176,9 +171,8 @@ static void prepare(struct scheduler *scheduler, struct scheduler_item *item, co
         item->spread_ms = now_ms + SPREAD_PAUSE_MS;
 }
 
-/*
- * Changes the observed service as if `stopped` were already stopping, so that the next stop can be planned.
- */
+/* Changes the observed service as if `stopped` were already stopping, so that the next stop can be
+ * planned. */
 static void assume_stopped(struct plan_service *service, const struct plan_instance *stopped)
 {
     for (size_t i = 0; i < service->count; i++) {
@@ -190,10 +184,8 @@ static void assume_stopped(struct plan_service *service, const struct plan_insta
     }
 }
 
-/*
- * Returns the command for a step in the cluster's state format. Before format 4, not all queens know steps,
- * so instances are started and stopped with the older commands.
- */
+/* Returns the command for a step in the cluster's state format. Before format 4, not all queens know steps,
+ * so instances are started and stopped with the older commands. */
 static struct fsm_command in_format(const struct fsm *fsm, struct fsm_command step)
 {
     if (fsm_format(fsm) >= 4)
@@ -202,10 +194,8 @@ static struct fsm_command in_format(const struct fsm *fsm, struct fsm_command st
                                        : (struct fsm_command){.type = FSM_TASK_STOP, .task = step.instance};
 }
 
-/*
- * Writes the commands for the plan's step to `commands`, and returns their number. Several starts, or several
- * stops, are written together, since they need not wait for each other. It may change `observed`.
- */
+/* Writes the commands for the plan's step to `commands`, and returns their number. Several starts, or several
+ * stops, are written together, since they need not wait for each other. It may change `observed`. */
 static size_t write_commands(const struct fsm *fsm, const struct fsm_task *service,
                              struct plan_service *observed, struct plan plan,
                              struct fsm_command commands[SERVICES_STEPS])

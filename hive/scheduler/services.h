@@ -25,10 +25,8 @@ void services_observe(struct scheduler *scheduler, const struct fsm_task *servic
                       struct service_view *view);
 void services_finish(struct service_view *view);
 
-/*
- * Takes the step SCHEDULER_PLAN for a service: writes the commands to propose, in order, and returns their
- * number. If there are none, it has already called scheduler_done.
- */
+/* Takes the step SCHEDULER_PLAN for a service: writes the commands to propose, in order, and returns their
+ * number. If there are none, it has already called scheduler_done. */
 size_t services_plan(struct scheduler *scheduler, const struct fsm_task *service, int64_t now_ms,
                      struct fsm_command commands[SERVICES_STEPS]);
 

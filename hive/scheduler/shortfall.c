@@ -80,9 +80,8 @@ enum shortfall_kind shortfall_worst(unsigned kinds)
 /* What the events of a task show about its attempts. */
 struct past {
     int64_t assigned_ms;
-    /*
-     * The time of the task's submission or last run. A drone that refuses the task does not end the waiting.
-     */
+    /* The time of the task's submission or last run. A drone that refuses the task does not end the
+     * waiting. */
     int64_t waiting_since_ms;
     /* How the last attempt ended, or 0, and whether it failed after a long start without becoming ready. */
     enum fsm_task_state end;
@@ -116,10 +115,8 @@ static bool keeps_failing(const struct fsm_task *task, const struct past *past, 
     return hive_task_keeps_failing(&document, time_ms);
 }
 
-/*
- * Returns the kind of shortfall for a program that should run but is not known to be up. `item` is the
- * scheduler's record of the task, and is NULL on a follower.
- */
+/* Returns the kind of shortfall for a program that should run but is not known to be up. `item` is the
+ * scheduler's record of the task, and is NULL on a follower. */
 static enum shortfall_kind name_absence(const struct comparison *comparison, const struct fsm_task *task,
                                         const struct scheduler_item *item, const struct past *past)
 {
@@ -204,11 +201,9 @@ static void compare_service(struct comparison *comparison, const struct fsm_task
     compare_ports(comparison, service);
 }
 
-/*
- * Returns true if a schedule's unfinished run has lasted beyond two due times, so that a run is skipped, or
+/* Returns true if a schedule's unfinished run has lasted beyond two due times, so that a run is skipped, or
  * beyond one by LATE_RUN_MS. A run that lasts only a little beyond a due time merely delays the next one.
- * Followers return false, since only the leader's wall clock counts for schedules.
- */
+ * Followers return false, since only the leader's wall clock counts for schedules. */
 static bool is_overdue(const struct comparison *comparison, const struct fsm_schedule *schedule)
 {
     struct fsm_task run;
@@ -223,9 +218,8 @@ static bool is_overdue(const struct comparison *comparison, const struct fsm_sch
            hive_cron_next_ms(schedule->cron, schedule->zone, due_ms, NULL) <= now_ms;
 }
 
-/*
- * Sets the job that `context` points to to NULL, and ends the visit, if `task` has its name and application.
- */
+/* Sets the job that `context` points to to NULL, and ends the visit, if `task` has its name and
+ * application. */
 static bool find_successor(const struct fsm_task *task, void *context)
 {
     const struct fsm_task **job = context;
@@ -234,11 +228,9 @@ static bool find_successor(const struct fsm_task *task, void *context)
     return *job;
 }
 
-/*
- * Returns true if the job has failed and its application still needs it, since 'hive apply' creates nothing
+/* Returns true if the job has failed and its application still needs it, since 'hive apply' creates nothing
  * that depends on a failed job. The job is needed until it is stopped, as by 'hive down', or a later task has
- * its name.
- */
+ * its name. */
 static bool is_owed(const struct fsm *fsm, const struct fsm_task *job)
 {
     if (fsm_format(fsm) < 6 || !fsm_task_is_failed_job(job) || job->is_stopping)
@@ -247,10 +239,8 @@ static bool is_owed(const struct fsm *fsm, const struct fsm_task *job)
     return job;
 }
 
-/*
- * Returns true if a change or move of the task has made no progress for STALLED_MS, and has an obstacle or
- * waits for a hold of its data. A slow start or stop is no obstacle, since a timeout ends it.
- */
+/* Returns true if a change or move of the task has made no progress for STALLED_MS, and has an obstacle or
+ * waits for a hold of its data. A slow start or stop is no obstacle, since a timeout ends it. */
 static bool is_stalled(const struct comparison *comparison, const struct fsm_task *task)
 {
     struct service_progress progress;
@@ -268,9 +258,8 @@ static bool is_stalled(const struct comparison *comparison, const struct fsm_tas
     return controller_service_progress(comparison->controller, task, &progress) && progress.obstacle;
 }
 
-/*
- * Returns the shortfalls of a service, job or schedule. An instance has none, as it counts for its service.
- */
+/* Returns the shortfalls of a service, job or schedule. An instance has none, as it counts for its
+ * service. */
 static struct comparison compare(struct controller *controller, const struct fsm_task *task, int64_t time_ms)
 {
     struct comparison comparison = {.controller = controller,

@@ -1,5 +1,4 @@
-/*
- * A shortfall is a way in which a task is not as its user asked: a service has too few instances up, a
+/* A shortfall is a way in which a task is not as its user asked: a service has too few instances up, a
  * program fails its health check, the last run of a schedule has failed, and so on.
  *
  * Every status display must give the same verdict, and none may report that all is well without evidence. So
@@ -13,8 +12,7 @@
  * such as starting, raise no warning of their own. Shortfalls are computed on request, and are no part of the
  * replicated state.
  *
- * All functions run on the thread of the loop.
- */
+ * All functions run on the thread of the loop. */
 #ifndef SCHEDULER_SHORTFALL_H
 #define SCHEDULER_SHORTFALL_H
 
@@ -22,10 +20,8 @@
 
 struct controller;
 
-/*
- * The kinds of shortfall, from mildest to worst. Those from SHORTFALL_STALLED on raise a warning. The table
- * shortfall_terms describes each kind.
- */
+/* The kinds of shortfall, from mildest to worst. Those from SHORTFALL_STALLED on raise a warning. The table
+ * shortfall_terms describes each kind. */
 enum shortfall_kind {
     SHORTFALL_NONE,
     SHORTFALL_UNKNOWN,
@@ -48,18 +44,14 @@ enum shortfall_kind {
 };
 
 struct shortfall_terms {
-    /*
-     * The kind's name in the API, the type of its warning or NULL, and the words that follow the task's name
-     * in a sentence.
-     */
+    /* The kind's name in the API, the type of its warning or NULL, and the words that follow the task's name
+     * in a sentence. */
     const char *name, *warning, *text;
 };
 extern const struct shortfall_terms shortfall_terms[SHORTFALL_KINDS];
 
-/*
- * Returns the task's shortfalls as a set with the bit 1 << kind for each, or 0 if the task is as it should
- * be. An instance has none of its own, since it counts for its service.
- */
+/* Returns the task's shortfalls as a set with the bit 1 << kind for each, or 0 if the task is as it should
+ * be. An instance has none of its own, since it counts for its service. */
 unsigned shortfall_of(struct controller *controller, const struct fsm_task *task);
 /* Returns the worst kind in a set of shortfalls, or SHORTFALL_NONE if the set is empty. */
 enum shortfall_kind shortfall_worst(unsigned kinds);
@@ -74,16 +66,12 @@ struct shortfalls {
     int64_t waiting_ms;
 };
 
-/*
- * Returns the shortfalls of all tasks. The result is valid until the next call. With very many tasks, it is
- * up to a second old.
- */
+/* Returns the shortfalls of all tasks. The result is valid until the next call. With very many tasks, it is
+ * up to a second old. */
 const struct shortfalls *shortfall_survey(struct controller *controller);
 
-/*
- * Writes one sentence about the tasks that have this kind of shortfall to `text`, or an empty text if no task
- * has it.
- */
+/* Writes one sentence about the tasks that have this kind of shortfall to `text`, or an empty text if no task
+ * has it. */
 void shortfall_describe(struct controller *controller, const struct shortfalls *all, enum shortfall_kind kind,
                         char *text, size_t bytes);
 

@@ -16,10 +16,8 @@ static bool check_data(const struct fsm_task *task, void *context)
     return !search->needs_new_data;
 }
 
-/*
- * Adds a warning if a restored cluster waits for a drone or for 'hive data confirm' before it creates new
- * data. A cluster in which no task waits for new data, such as one with only keys, needs no confirmation.
- */
+/* Adds a warning if a restored cluster waits for a drone or for 'hive data confirm' before it creates new
+ * data. A cluster in which no task waits for new data, such as one with only keys, needs no confirmation. */
 static void warn_of_restore(const struct fsm *fsm, bool has_pending, struct queen_status *status)
 {
     struct search search = {.fsm = fsm};

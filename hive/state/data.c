@@ -1,5 +1,4 @@
-/*
- * The data of services: directories that outlast the programs that use them. This is the overview for all
+/* The data of services: directories that outlast the programs that use them. This is the overview for all
  * files on the subject. docs/data.md describes it for users.
  *
  * The files are on one drone, and are not replicated. Drones fail and return, disks are cloned, and clusters
@@ -32,17 +31,14 @@
  *
  * data_changes.c applies the commands, data_heirs.c finds heirs, and data_doubts.c handles restored clusters.
  * On the leader, scheduler/data_places.c compares the reported copies with this table, and
- * scheduler/data_requests.c sends the requests to drones. drone/copies.h describes the marks on disk.
- */
+ * scheduler/data_requests.c sends the requests to drones. drone/copies.h describes the marks on disk. */
 #include <assert.h>
 
 #include "hive/memory.h"
 #include "state/data_rows.h"
 
-/*
- * The log of a restored cluster begins above this index (store/restore.c), and no other log gets that long.
- * Unlike a flag, this test also works for backups of older formats.
- */
+/* The log of a restored cluster begins above this index (store/restore.c), and no other log gets that long.
+ * Unlike a flag, this test also works for backups of older formats. */
 #define RESTORED_INDEX UINT64_C(1000000000000)
 
 struct data_row {
@@ -174,10 +170,8 @@ void data_remove(struct fsm *fsm, const struct fsm_data_owner *owner)
     row_remove(fsm->data, row);
 }
 
-/*
- * Removes one row that was given up, and returns false if there is none. The removal is safe: if copies of
- * that data appear later, they make their owner wait.
- */
+/* Removes one row that was given up, and returns false if there is none. The removal is safe: if copies of
+ * that data appear later, they make their owner wait. */
 static bool remove_given_up(struct fsm *fsm)
 {
     const struct data_row *row = RB_MIN(place_tree, &fsm->data->places);
@@ -315,10 +309,8 @@ bool fsm_data_is_busy(const struct fsm *fsm, const struct fsm_data *data)
     return data->is_deleting || (fsm_task_get(fsm, data->task, &task) && fsm_task_is_on_drone(&task));
 }
 
-/*
- * Returns true if a hold keeps tasks from being assigned to the data at `time_ms`. A hold that ends
- * implausibly far in the future is ignored, since the clock must have been set back.
- */
+/* Returns true if a hold keeps tasks from being assigned to the data at `time_ms`. A hold that ends
+ * implausibly far in the future is ignored, since the clock must have been set back. */
 bool fsm_data_is_held(const struct fsm_data *data, int64_t time_ms)
 {
     return time_ms < data->held_until_ms && data->held_until_ms - INT64_C(2) * FSM_HOLD_MOST_MS <= time_ms;
@@ -350,10 +342,8 @@ static void dump_next(struct fsm *fsm, struct hive_buffer *out)
         row_encode(row, fsm->dump.format, out);
 }
 
-/*
- * Reads a string of a dump into `text`, which has room for `bytes`. Returns false if the string is too long
- * or not valid text.
- */
+/* Reads a string of a dump into `text`, which has room for `bytes`. Returns false if the string is too long
+ * or not valid text. */
 static bool load_text(struct bytes_reader *reader, char *text, size_t bytes)
 {
     struct fsm_bytes found;

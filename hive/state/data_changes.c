@@ -1,23 +1,17 @@
-/*
- * Applies the commands that change the table of data; see data.c for the overview and the terms. Data begins
- * with the first assignment for its owner, or with an adoption.
- */
+/* Applies the commands that change the table of data; see data.c for the overview and the terms. Data begins
+ * with the first assignment for its owner, or with an adoption. */
 #include <inttypes.h>
 
 #include "state/data_rows.h"
 #include "state/task_rows.h"
 
-/*
- * The limit for generations that copies report. Drones accept 15 digits, so a higher claim is ignored, or no
- * number would be left to issue.
- */
+/* The limit for generations that copies report. Drones accept 15 digits, so a higher claim is ignored, or no
+ * number would be left to issue. */
 #define GENERATION_END UINT64_C(999000000000000)
 
-/*
- * Issues the next generation for the data: a number above the last one issued and above `seen`, the highest
- * generation that a copy has. That is normally the log index of the command, but copies from other clusters
- * can be ahead of the log.
- */
+/* Sets `data->issued` to the next generation. That is the command's log index, raised if necessary above the
+ * last generation that was issued, and above `seen`, the highest generation of any copy. Copies from other
+ * clusters can be ahead of the log. A `seen` of GENERATION_END or more is ignored. */
 static void issue(struct fsm_data *data, uint64_t index, uint64_t seen)
 {
     if (seen > data->issued && seen < GENERATION_END)
@@ -25,10 +19,8 @@ static void issue(struct fsm_data *data, uint64_t index, uint64_t seen)
     data->issued = index > data->issued ? index : data->issued + 1;
 }
 
-/*
- * Sets the drone and the store of `data` to those in the command. Returns false if that drone is not
- * registered.
- */
+/* Sets the drone and the store of `data` to those in the command. Returns false if that drone is not
+ * registered. */
 static bool set_place(const struct fsm *fsm, struct fsm_data *data, const struct fsm_command *command)
 {
     struct fsm_drone drone;
@@ -94,10 +86,8 @@ void data_bind(struct fsm *fsm, uint64_t index, const struct fsm_task *task,
     data_put(fsm, &data);
 }
 
-/*
- * Copies the row that the command's key names to `data`. If the key names no row or is ambiguous, sets the
- * result to FSM_NOT_FOUND and returns false.
- */
+/* Copies the row that the command's key names to `data`. If the key names no row or is ambiguous, sets the
+ * result to FSM_NOT_FOUND and returns false. */
 static bool get_named(const struct fsm *fsm, const struct fsm_command *command, struct fsm_data *data,
                       struct fsm_result *result)
 {
@@ -184,10 +174,8 @@ void data_delete(struct fsm *fsm, uint64_t index, const struct fsm_command *comm
     data_put(fsm, &data);
 }
 
-/*
- * Applies FSM_DATA_UNUSED: starts the deletion of data whose only attempt has failed before it was ready and
- * has left no file. The next attempt then begins new data on any drone.
- */
+/* Applies FSM_DATA_UNUSED: starts the deletion of data whose only attempt has failed before it was ready and
+ * has left no file. The next attempt then begins new data on any drone. */
 void data_unused(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
                  struct fsm_result *result)
 {
@@ -221,11 +209,9 @@ void data_deleted(struct fsm *fsm, uint64_t index, const struct fsm_command *com
     give_up(fsm, &data.owner);
 }
 
-/*
- * Applies FSM_DATA_ABANDON: stops the task that has the named data, and gives the data up without deleting
+/* Applies FSM_DATA_ABANDON: stops the task that has the named data, and gives the data up without deleting
  * files. This also works for an owner without a row, whose task may wait because of copies that the cluster
- * has no record of.
- */
+ * has no record of. */
 void data_abandon(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
                   struct fsm_result *result)
 {
@@ -250,10 +236,8 @@ void data_abandon(struct fsm *fsm, uint64_t index, const struct fsm_command *com
 
 /* ---- holding and adopting ---- */
 
-/*
- * Requests that the task's attempt is stopped, after which the task is pending again. Names the task in
- * `result`.
- */
+/* Requests that the task's attempt is stopped, after which the task is pending again. Names the task in
+ * `result`. */
 static void evict(struct fsm *fsm, struct task_row *row, struct fsm_result *result)
 {
     task_row_save(fsm, row);
@@ -261,10 +245,8 @@ static void evict(struct fsm *fsm, struct task_row *row, struct fsm_result *resu
     result->task = row->task.number;
 }
 
-/*
- * Returns true if the data is not being deleted and, if the command has a condition, the last issued
- * generation is the one that the command expects.
- */
+/* Returns true if the data is not being deleted and, if the command has a condition, the last issued
+ * generation is the one that the command expects. */
 static bool is_as_expected(const struct fsm_data *data, const struct fsm_command *command)
 {
     return !data->is_deleting &&
@@ -288,10 +270,8 @@ void data_hold(struct fsm *fsm, uint64_t index, const struct fsm_command *comman
     data_put(fsm, &data);
 }
 
-/*
- * Records in `data` that a user has replaced its copy by another one. `is_seen` is true if the leader saw the
- * replaced copy at that time. The choice also decides between this data and the copy of an idle heir.
- */
+/* Records in `data` that a user has replaced its copy by another one. `is_seen` is true if the leader saw the
+ * replaced copy at that time. The choice also decides between this data and the copy of an idle heir. */
 static void record_replacement(const struct fsm *fsm, struct fsm_data *data, bool is_seen)
 {
     const struct fsm_data *heir = data_recorded_heir(fsm, data);
@@ -337,10 +317,8 @@ void data_adopt(struct fsm *fsm, uint64_t index, const struct fsm_command *comma
     data_put(fsm, &data);
 }
 
-/*
- * Applies FSM_DATA_INHERIT: records a finished copy of an original as the data of its heir. The command's
- * condition refers to the original, which must not have been used since it was copied.
- */
+/* Applies FSM_DATA_INHERIT: records a finished copy of an original as the data of its heir. The command's
+ * condition refers to the original, which must not have been used since it was copied. */
 void data_inherit(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
                   struct fsm_result *result)
 {
@@ -367,11 +345,9 @@ void data_inherit(struct fsm *fsm, uint64_t index, const struct fsm_command *com
     data_put(fsm, &heir);
 }
 
-/*
- * Is called before the attempt of `task` is given up on a lost drone. If the task was being stopped because
+/* Is called before the attempt of `task` is given up on a lost drone. If the task was being stopped because
  * its copy was replaced, records that the leader did not see that copy. A drone can fail just before its copy
- * is replaced, while the leader still counts it as connected.
- */
+ * is replaced, while the leader still counts it as connected. */
 void data_on_given_up(struct fsm *fsm, const struct fsm_task *task)
 {
     const struct fsm_data *found = fsm_data_of(fsm, task);
@@ -396,11 +372,9 @@ void data_doubt_copies(struct fsm *fsm, uint64_t index)
 
 /* ---- from format 4 to 5 ---- */
 
-/*
- * Returns the application that owns data of format 4: the application of the data's last task. If that task
+/* Returns the application that owns data of format 4: the application of the data's last task. If that task
  * is forgotten, it is the application of a service of the same name that already existed then, or else
- * FSM_UNKNOWN_APPLICATION.
- */
+ * FSM_UNKNOWN_APPLICATION. */
 static const char *find_application(const struct fsm *fsm, const struct fsm_data *data)
 {
     const struct task_row *row = task_row_find(fsm->tasks, data->task);

@@ -1,13 +1,11 @@
-/*
- * Decides when a restored cluster may create new data; see data.c for the overview.
+/* Decides when a restored cluster may create new data; see data.c for the overview.
  *
  * A restored cluster lacks the records of data that began after its backup, so a service could start empty
  * although a drone has its files. The cluster therefore creates new data only after a user has confirmed
  * that, or after a user has released all tasks and the drones of the backup are back.
  *
  * Both facts are stored as rows that were given up: the row FSM_UNRECORDED_DATA for the confirmation or
- * release, and one row for each drone that is still awaited, named like the drone with a leading '?'.
- */
+ * release, and one row for each drone that is still awaited, named like the drone with a leading '?'. */
 #include "state/data_rows.h"
 
 static struct fsm_data_owner unrecorded(void)
@@ -15,10 +13,8 @@ static struct fsm_data_owner unrecorded(void)
     return fsm_data_owner_parse(fsm_bytes_of(FSM_UNRECORDED_DATA));
 }
 
-/*
- * Returns the row of the awaited drone after `row`, or of the first one if `row` is NULL. Returns NULL after
- * the last one.
- */
+/* Returns the row of the awaited drone after `row`, or of the first one if `row` is NULL. Returns NULL after
+ * the last one. */
 static const struct fsm_data *next_awaited(const struct fsm *fsm, const struct fsm_data *row)
 {
     row = row ? data_row_next(row) : data_row_from(fsm, &(struct fsm_data_owner){.name = "?\x01"});

@@ -1,7 +1,5 @@
-/*
- * Finds the original that an heir gets a copy of, and the heir of an original; see data.c for the terms. Data
- * is copied between an application and no application, but never between two applications.
- */
+/* Finds the original that an heir gets a copy of, and the heir of an original; see data.c for the terms. Data
+ * is copied between an application and no application, but never between two applications. */
 #include "state/data_rows.h"
 #include "state/task_rows.h"
 
@@ -11,10 +9,9 @@ static bool is_unknown(const struct fsm_data *data)
     return strcmp(data->owner.application, FSM_UNKNOWN_APPLICATION) == 0;
 }
 
-/*
- * Returns the next unfinished service or schedule after `row` that could own data called `name`, such as a
- * service "db" for "db.1". Starts with the first one if `row` is NULL, and returns NULL after the last one.
- */
+/* Returns the next unfinished service or schedule after `row` that could own data called `name`, such as a
+ * service "db" for "db.1". Starts with the first one if `row` is NULL, and returns NULL after the last
+ * one. */
 static struct task_row *next_claimant(const struct fsm *fsm, const char *name, struct task_row *row)
 {
     char service[FSM_DATA_NAME_BYTES];
@@ -33,10 +30,8 @@ bool fsm_data_is_kept(const struct fsm *fsm, const struct fsm_data *data)
     return false;
 }
 
-/*
- * Returns true if a service or schedule of another application than the heir's also waits for its first data
- * of the heir's name.
- */
+/* Returns true if a service or schedule of another application than the heir's also waits for its first data
+ * of the heir's name. */
 static bool has_rival(const struct fsm *fsm, const struct fsm_data_owner *heir)
 {
     struct fsm_data_owner rival = *heir;
@@ -49,11 +44,9 @@ static bool has_rival(const struct fsm *fsm, const struct fsm_data_owner *heir)
     return false;
 }
 
-/*
- * Returns true if `given_up`, the data that an owner has given up, was the original of `data`. The row no
+/* Returns true if `given_up`, the data that an owner has given up, was the original of `data`. The row no
  * longer records that, but the tasks show it: `data` came from another owner, and has run since the last task
- * of the owner of `given_up`.
- */
+ * of the owner of `given_up`. */
 static bool was_its_original(const struct fsm *fsm, const struct fsm_data *data,
                              const struct fsm_data *given_up)
 {
@@ -71,12 +64,11 @@ static bool was_its_original(const struct fsm *fsm, const struct fsm_data *data,
     return true;
 }
 
-/*
- * Returns true if an owner that has given up its own data should start empty, instead of on a copy of `data`.
- * `given_up` is that owner's row, or NULL. Returns false if a task has started on `data` since then, or if
- * the user has only removed the original of `data`. Before format 6, the order of these events was not
- * recorded, and only data that no task has had counts as later.
- */
+/* Returns true if an owner that has deleted or abandoned its own data is to start empty, instead of on a copy
+ * of `data`, which another owner has under the same name. That is so if `data` was last assigned or adopted
+ * before the owner gave up its own, unless the owner gave up only the original of `data`. `given_up` is the
+ * owner's row, or NULL if it never had data. A row from before format 6 does not record when it was given up,
+ * so the result is then true if any task has had `data`. */
 static bool is_declined(const struct fsm *fsm, const struct fsm_data *data, const struct fsm_data *given_up)
 {
     if (!given_up)
@@ -105,10 +97,8 @@ const struct fsm_data *data_recorded_heir(const struct fsm *fsm, const struct fs
     return NULL;
 }
 
-/*
- * Returns true if the owner of `row` may have taken over the copy that was made of `original`: the row did
- * not exist yet when the copy was made, and has adopted files since.
- */
+/* Returns true if the owner of `row` may have taken over the copy that was made of `original`: the row did
+ * not exist yet when the copy was made, and has adopted files since. */
 static bool may_have_taken_copy(const struct fsm_data *row, const struct fsm_data *original)
 {
     bool existed_before = row->created_index && row->created_index < original->bequeathed_index;

@@ -1,8 +1,6 @@
-/*
- * Reads the few members of a task's JSON description that the state needs; the rest is opaque to the state.
+/* Reads the few members of a task's JSON description that the state needs; the rest is opaque to the state.
  * The application and the use of data are read from the description, so that tasks from older logs and older
- * clients have them, too.
- */
+ * clients have them, too. */
 #include "state/task_rows.h"
 
 static bool starts_with(struct fsm_bytes bytes, const char *text)
@@ -10,11 +8,9 @@ static bool starts_with(struct fsm_bytes bytes, const char *text)
     return bytes.size >= strlen(text) && memcmp(bytes.data, text, strlen(text)) == 0;
 }
 
-/*
- * Finds the top-level member that begins with the text `start` in the JSON object at the beginning of `json`,
+/* Finds the top-level member that begins with the text `start` in the JSON object at the beginning of `json`,
  * and returns all bytes after that text. Returns no bytes if there is no such member. It relies on
- * descriptions being stored without white space.
- */
+ * descriptions being stored without white space. */
 static struct fsm_bytes after_member(struct fsm_bytes json, const char *start)
 {
     bool is_quoted = false;

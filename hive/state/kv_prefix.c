@@ -1,7 +1,5 @@
-/*
- * Deletes the keys with a prefix. Each command deletes one page of keys, so that no command delays a
- * heartbeat. All queens must end a page at the same key, so a change of these limits needs a new format.
- */
+/* Deletes the keys with a prefix. Each command deletes one page of keys, so that no command delays a
+ * heartbeat. All queens must end a page at the same key, so a change of these limits needs a new format. */
 #include <assert.h>
 
 #include "base/lock_keys.h"
@@ -18,11 +16,9 @@ struct page {
     bool has_more;
 };
 
-/*
- * Adds a key to the page that is being deleted, or returns false if the page is full. The keys of held locks,
+/* Adds a key to the page that is being deleted, or returns false if the page is full. The keys of held locks,
  * the tickets of their waiters and the join tokens are spared: without its key, a lock would get a second
- * holder, and without its ticket, a waiter would lose its place.
- */
+ * holder, and without its ticket, a waiter would lose its place. */
 static bool choose(const struct fsm_kv *entry, void *context)
 {
     struct page *page = context;

@@ -1,7 +1,5 @@
-/*
- * Resolves and prints the names of tasks and data. A name belongs to its application, as in "shop/web" for a
- * task and "shop/db.1" for data. The name alone is enough while it is unique.
- */
+/* Resolves and prints the names of tasks and data. A name belongs to its application, as in "shop/web" for a
+ * task and "shop/db.1" for data. The name alone is enough while it is unique. */
 #include <assert.h>
 #include <inttypes.h>
 
@@ -120,10 +118,8 @@ static void consider_rows(const struct fsm *fsm, struct meanings *meanings)
             consider(meanings, &data->owner);
 }
 
-/*
- * Sets `owner` to the owner of data that `word` means, and returns the number of candidates: 0, 1, or 2 for
- * more. `find_heir` decides which data has an heir, and so is meant only by its full name.
- */
+/* Sets `owner` to the owner of data that `word` means, and returns the number of candidates: 0, 1, or 2 for
+ * more. `find_heir` decides which data has an heir, and so is meant only by its full name. */
 static unsigned resolve(const struct fsm *fsm, struct fsm_bytes word, heir_finder *find_heir,
                         struct fsm_data_owner *owner)
 {

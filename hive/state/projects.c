@@ -1,10 +1,8 @@
-/*
- * The table of projects and their pieces; see project/project.h for the overview.
+/* The table of projects and their pieces; see project/project.h for the overview.
  *
  * An upload begins with the index, which adds an empty row for each piece that is missing. A task is accepted
  * only if its project is complete, and a sweep, which frees unneeded projects, spares the projects of tasks.
- * Both are decided here, in the order of the log, so no task can lose its files.
- */
+ * Both are decided here, in the order of the log, so no task can lose its files. */
 #include "state/projects.h"
 
 #include <assert.h>
@@ -29,22 +27,17 @@ struct row {
     struct fsm_bytes name, content;
     /* For a project: the time of the last step of an upload. */
     int64_t uploaded_at_ms;
-    /*
-     * For a project: the results of the last find_unneeded, which are no part of the replicated state.
-     * `ended_at_ms` is the end of its last task that can be restarted, or 0 if there is none.
-     */
+    /* For a project: the results of the last find_unneeded, which are no part of the replicated state.
+     * `ended_at_ms` is the end of its last task that can be restarted, or 0 if there is none. */
     bool is_needed;
     int64_t ended_at_ms;
-    /*
-     * For a project: the results of the last mark_spare. They are the log index and the time of the newest
-     * revision that has the project, and whether a plain rollback would need the project.
-     */
+    /* For a project: the results of the last mark_spare. They are the log index and the time of the newest
+     * revision that has the project, and whether a plain rollback would need the project. */
     uint64_t revised_index;
     int64_t revised_at_ms;
     bool is_previous;
-    /*
-     * For a piece: how often indexes name it, and how often spare ones do (only in fsm_projects_spare_bytes).
-     */
+    /* For a piece: how often indexes name it, and how often spare ones do (only in
+     * fsm_projects_spare_bytes). */
     size_t users, spare_users;
 };
 
@@ -197,10 +190,8 @@ uint64_t fsm_store_bytes(const struct fsm *fsm)
     return fsm_kv_bytes(fsm) + fsm_projects_bytes(fsm);
 }
 
-/*
- * Returns the description that the command would run: that of the task for a restart, that of the target
- * revision for a rollback, and otherwise the command's own.
- */
+/* Returns the description that the command would run: that of the task for a restart, that of the target
+ * revision for a rollback, and otherwise the command's own. */
 static struct fsm_bytes spec_of(const struct fsm *fsm, const struct fsm_command *command)
 {
     struct fsm_task task;
@@ -287,10 +278,8 @@ struct census {
     uint32_t ttl_ms;
 };
 
-/*
- * Returns true if `time_ms` is less than `ttl_ms` away from `now_ms`. Both directions count, or a clock that
- * was set back would keep garbage for as long as it was set back.
- */
+/* Returns true if `time_ms` is less than `ttl_ms` away from `now_ms`. Both directions count, or a clock that
+ * was set back would keep garbage for as long as it was set back. */
 static bool is_recent(int64_t now_ms, int64_t time_ms, uint32_t ttl_ms)
 {
     uint64_t age_ms = (uint64_t)now_ms - (uint64_t)time_ms;
@@ -311,10 +300,8 @@ static void mark_spec(const struct fsm *fsm, struct fsm_bytes spec)
         project->is_needed = true;
 }
 
-/*
- * Records the end of a finished task in its project, and marks the project as needed if the end is recent,
- * since the task can be restarted. Instances of services and runs of schedules cannot, and are ignored.
- */
+/* Records the end of a finished task in its project, and marks the project as needed if the end is recent,
+ * since the task can be restarted. Instances of services and runs of schedules cannot, and are ignored. */
 static void mark_ended(const struct census *census, const struct fsm_task *task)
 {
     struct row *project = project_of(census->fsm, task->spec);
@@ -343,11 +330,9 @@ static bool mark_task(const struct fsm_task *task, void *context)
     return true;
 }
 
-/*
- * Returns the unneeded project whose tasks ended first, or NULL if all projects are needed. A project is
+/* Returns the unneeded project whose tasks ended first, or NULL if all projects are needed. A project is
  * needed for a while after its upload, while an unfinished task has it, and for `ttl_ms` after the end of a
- * task that can be restarted.
- */
+ * task that can be restarted. */
 static struct row *find_unneeded(const struct fsm *fsm, int64_t now_ms, uint32_t ttl_ms)
 {
     struct census census = {fsm, now_ms, ttl_ms};
@@ -371,10 +356,8 @@ bool fsm_projects_have_garbage(const struct fsm *fsm, int64_t stamp_ms, uint32_t
     return fsm->projects->unused_pieces || find_unneeded(fsm, stamp_ms, ttl_ms);
 }
 
-/*
- * Marks the project of an unfinished task as needed. For a service, also marks the project of its last good
- * revision, and records in each project the newest revision that has it. Always returns true.
- */
+/* Marks the project of an unfinished task as needed. For a service, also marks the project of its last good
+ * revision, and records in each project the newest revision that has it. Always returns true. */
 static bool mark_revisions(const struct fsm_task *task, void *context)
 {
     const struct census *census = context;
@@ -400,9 +383,8 @@ static bool mark_revisions(const struct fsm_task *task, void *context)
     return true;
 }
 
-/*
- * Sets `is_needed` for all projects except those that only spare revisions use; see PROJECT_SWEEP_REVISION.
- */
+/* Sets `is_needed` for all projects except those that only spare revisions use; see
+ * PROJECT_SWEEP_REVISION. */
 static void mark_spare(const struct fsm *fsm, int64_t now_ms)
 {
     for (struct row *project = NULL; (project = next_project(fsm, project));) {
@@ -417,9 +399,8 @@ static void mark_spare(const struct fsm *fsm, int64_t now_ms)
     }
 }
 
-/*
- * Returns the project of the oldest spare revision, or NULL. Projects that a plain rollback needs come last.
- */
+/* Returns the project of the oldest spare revision, or NULL. Projects that a plain rollback needs come
+ * last. */
 static struct row *find_oldest_spare(const struct fsm *fsm, int64_t now_ms)
 {
     struct row *oldest = NULL;

@@ -29,11 +29,9 @@ enum {
 /* The longest time that a project is kept without a task that has it or can be restarted. */
 #define PROJECT_UPLOAD_MS (5U * 60 * 1000)
 
-/*
- * From format 6 on, FSM_PROJECTS_SWEEP with this `ttl_ms` frees the project of the oldest spare revision. A
+/* From format 6 on, FSM_PROJECTS_SWEEP with this `ttl_ms` frees the project of the oldest spare revision. A
  * revision is spare if it is neither the present nor the last good one of its service, and no instance has
- * it. Revisions to which a plain rollback would return come last.
- */
+ * it. Revisions to which a plain rollback would return come last. */
 #define PROJECT_SWEEP_REVISION 0
 
 /* A specification with a project begins with this text and the id, so the state need not parse it. */
@@ -63,16 +61,12 @@ struct fsm_bytes fsm_project_index(const struct fsm *fsm, struct fsm_bytes id);
 /* Returns the compressed piece with this hash, or no bytes if the piece is not stored. */
 struct fsm_bytes fsm_project_piece(const struct fsm *fsm, struct fsm_bytes hash);
 
-/*
- * Returns true if FSM_PROJECTS_SWEEP with this time stamp and `ttl_ms` would free something. It visits all
- * tasks if there are projects.
- */
+/* Returns true if FSM_PROJECTS_SWEEP with this time stamp and `ttl_ms` would free something. It visits all
+ * tasks if there are projects. */
 bool fsm_projects_have_garbage(const struct fsm *fsm, int64_t stamp_ms, uint32_t ttl_ms);
 
-/*
- * Returns the bytes that only the projects of spare revisions use (see PROJECT_SWEEP_REVISION). Projects that
- * a plain rollback would need count only if `counts_rollbacks` is true. It visits all tasks and indexes.
- */
+/* Returns the bytes that only the projects of spare revisions use (see PROJECT_SWEEP_REVISION). Projects that
+ * a plain rollback would need count only if `counts_rollbacks` is true. It visits all tasks and indexes. */
 uint64_t fsm_projects_spare_bytes(const struct fsm *fsm, int64_t stamp_ms, bool counts_rollbacks);
 
 /* An index enlarges fsm_projects_bytes by less than this multiple of its size, plus one row. */

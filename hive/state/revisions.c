@@ -1,11 +1,9 @@
-/*
- * The revisions of a service: the descriptions that it has had, kept for rollbacks.
+/* The revisions of a service: the descriptions that it has had, kept for rollbacks.
  *
  * They are encoded in one block of memory in the service's row, the oldest first. Each has these fields, with
  * their sizes in bytes: number 4, state 1, changed_index 8, created_at_ms 8 (signed), and the strings kind,
  * spec and detail. The present revision has an empty spec, since the row has that description. A service that
- * has had only one revision may have an empty block.
- */
+ * has had only one revision may have an empty block. */
 #include <assert.h>
 
 #include "state/task_rows.h"
@@ -69,10 +67,8 @@ void fsm_revisions_of(const struct fsm_task *service, struct fsm_revisions *revi
                                   .detail = fsm_bytes_of("")};
 }
 
-/*
- * Encodes `revisions` into the service, and makes `present`, which is one of them, its current revision and
- * description. The texts of the revisions may point into the service.
- */
+/* Encodes `revisions` into the service, and makes `present`, which is one of them, its current revision and
+ * description. The texts of the revisions may point into the service. */
 static void store(struct fsm_task *service, const struct fsm_revisions *revisions,
                   const struct fsm_revision *present)
 {
@@ -117,10 +113,8 @@ bool fsm_service_is_restarted(const struct fsm_task *service)
     return false;
 }
 
-/*
- * Drops one revision from a full list, but never the one with the number `good`. It prefers a revision that a
- * restart has repeated, so that restarts push out no other descriptions. Otherwise it drops the oldest.
- */
+/* Drops one revision from a full list, but never the one with the number `good`. It prefers a revision that a
+ * restart has repeated, so that restarts push out no other descriptions. Otherwise it drops the oldest. */
 static void make_room(struct fsm_revisions *revisions, uint32_t good)
 {
     struct fsm_revision *items = revisions->items;

@@ -3,10 +3,8 @@
 
 #include "state/task_rows.h"
 
-/*
- * Gives the service's present revision the verdict `state` and the reason `detail`, and makes the revision
- * with the number `next` the present one.
- */
+/* Gives the service's present revision the verdict `state` and the reason `detail`, and makes the revision
+ * with the number `next` the present one. */
 static void judge(struct fsm *fsm, struct task_row *service, enum fsm_revision_state state,
                   const char *detail, uint32_t next)
 {
@@ -16,10 +14,8 @@ static void judge(struct fsm *fsm, struct task_row *service, enum fsm_revision_s
     fsm->tasks->unfinished_bytes += task_row_bytes(service);
 }
 
-/*
- * Records that the service has begun to change to another revision, and counts its outdated instances. They
- * must be counted, since instances of the target of a rollback may still be there.
- */
+/* Records that the service has begun to change to another revision, and counts its outdated instances. They
+ * must be counted, since instances of the target of a rollback may still be there. */
 static void begin_change(struct fsm *fsm, struct fsm_task *service, uint32_t rolled_back_from,
                          const char *detail)
 {
@@ -86,10 +82,8 @@ void tasks_rollback(struct fsm *fsm, uint64_t index, const struct fsm_command *c
         roll_back(fsm, row, FSM_REVISION_UNDONE, "", result->revision);
 }
 
-/*
- * Marks the service's present revision as failed because `instance` does not stay up, and rolls back to the
- * last good revision. Returns false if there is no revision to return to.
- */
+/* Marks the service's present revision as failed because `instance` does not stay up, and rolls back to the
+ * last good revision. Returns false if there is no revision to return to. */
 static bool fail_revision(struct fsm *fsm, struct task_row *service, const struct fsm_task *instance)
 {
     char detail[HIVE_ERROR_BYTES];
@@ -115,10 +109,8 @@ bool task_row_move(struct fsm *fsm, struct task_row *row)
     return true;
 }
 
-/*
- * Applies a step of the leader to the instance that the command names: stops it, moves it, or fails its
- * revision. Returns false if the step is not possible.
- */
+/* Applies a step of the leader to the instance that the command names: stops it, moves it, or fails its
+ * revision. Returns false if the step is not possible. */
 static bool step_instance(struct fsm *fsm, struct task_row *service, const struct fsm_command *command)
 {
     struct task_row *row = task_row_find(fsm->tasks, command->instance);
@@ -139,10 +131,8 @@ static bool step_instance(struct fsm *fsm, struct task_row *service, const struc
     return true;
 }
 
-/*
- * Returns true if the service is still as the leader saw it when it chose the step in `command`. Other
- * commands can come between the leader's decision and its step, and a step can be proposed twice.
- */
+/* Returns true if the service is still as the leader saw it when it chose the step in `command`. Other
+ * commands can come between the leader's decision and its step, and a step can be proposed twice. */
 static bool is_as_observed(const struct fsm *fsm, const struct fsm_task *service,
                            const struct fsm_command *command)
 {

@@ -116,10 +116,8 @@ void tasks_load_counts(struct tasks *tasks, const struct fsm_task_counts *ever)
     tasks->counts.lost = ever->lost;
 }
 
-/*
- * Checks that the fields of a loaded task are consistent. `end` is the task's position among the finished
- * tasks, or 0. Returns NULL, or a text that says what is wrong.
- */
+/* Checks that the fields of a loaded task are consistent. `end` is the task's position among the finished
+ * tasks, or 0. Returns NULL, or a text that says what is wrong. */
 static const char *check(const struct fsm *fsm, const struct fsm_task *task, uint64_t end)
 {
     if (task->number < 1 || task->number > fsm->applied_index)
@@ -191,10 +189,8 @@ static bool load_schedule(struct bytes_reader *reader, struct fsm_schedule *sche
     return !reader->is_short;
 }
 
-/*
- * Reads the fields that format 4 added to a task's row. Returns NULL, or a text that says what is wrong. The
- * task may point to `schedule` afterwards.
- */
+/* Reads the fields that format 4 added to a task's row. Returns NULL, or a text that says what is wrong. The
+ * task may point to `schedule` afterwards. */
 static const char *load_format_4(struct bytes_reader *reader, struct fsm_task *task,
                                  struct fsm_bytes *drained_from, struct fsm_schedule *schedule)
 {
@@ -285,10 +281,8 @@ static const char *load(struct fsm *fsm, struct bytes_reader *reader)
     return NULL;
 }
 
-/*
- * Adds the loaded row of an unfinished task to the list, the indexes and the counts of such tasks. Returns
- * NULL, or a text that says what is wrong.
- */
+/* Adds the loaded row of an unfinished task to the list, the indexes and the counts of such tasks. Returns
+ * NULL, or a text that says what is wrong. */
 static const char *add_unfinished(struct fsm *fsm, struct task_row *row)
 {
     struct tasks *tasks = fsm->tasks;
@@ -316,10 +310,8 @@ static int compare_end(const void *first, const void *second)
     return (a->end > b->end) - (a->end < b->end);
 }
 
-/*
- * Sorts the loaded rows of finished tasks by their end, and adds them to their lists. The task that finished
- * last must be among them. Returns NULL, or a text that says what is wrong.
- */
+/* Sorts the loaded rows of finished tasks by their end, and adds them to their lists. The task that finished
+ * last must be among them. Returns NULL, or a text that says what is wrong. */
 static const char *add_all_finished(struct tasks *tasks, struct task_row **rows, size_t count)
 {
     qsort(rows, count, sizeof *rows, compare_end);
@@ -334,10 +326,8 @@ static const char *add_all_finished(struct tasks *tasks, struct task_row **rows,
     return NULL;
 }
 
-/*
- * Checks the counts of finished tasks in the head of the dump against the loaded rows, and sets
- * `finished_ever` to their sum. Returns NULL, or a text that says what is wrong.
- */
+/* Checks the counts of finished tasks in the head of the dump against the loaded rows, and sets
+ * `finished_ever` to their sum. Returns NULL, or a text that says what is wrong. */
 static const char *check_counts(struct tasks *tasks)
 {
     struct fsm_task_counts there = {0}, *ever = &tasks->counts;
@@ -355,10 +345,8 @@ static const char *check_counts(struct tasks *tasks)
     return NULL;
 }
 
-/*
- * Builds the lists and indexes of tasks after a dump is loaded. Returns NULL, or a text that says what is
- * wrong.
- */
+/* Builds the lists and indexes of tasks after a dump is loaded. Returns NULL, or a text that says what is
+ * wrong. */
 static const char *load_end(struct fsm *fsm)
 {
     struct tasks *tasks = fsm->tasks;

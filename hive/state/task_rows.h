@@ -44,10 +44,8 @@ struct tasks {
     /* The unfinished tasks, ordered by number. */
     struct task_list unfinished;
     uint64_t unfinished_bytes; /* the sum of task_row_bytes */
-    /*
-     * The finished tasks, in two lists. Users without the token can submit texts, which must not make the
-     * cluster forget programs.
-     */
+    /* The finished tasks, in two lists. Users without the token can submit texts, which must not make the
+     * cluster forget programs. */
     struct finished_tasks texts, programs;
     uint64_t finished_ever;
     struct fsm_task_counts counts;
@@ -62,16 +60,12 @@ RB_PROTOTYPE(drone_tasks, task_row, by_drone, row_compare_drone)
 
 /* ---- tasks.c ---- */
 
-/*
- * Returns the bytes that a task counts against the limits: what the client sent, and an estimate of the rest.
- * The result is the same on all queens, and changes only with the description of a service.
- */
+/* Returns the bytes that a task counts against the limits: what the client sent, and an estimate of the rest.
+ * The result is the same on all queens, and changes only with the description of a service. */
 uint64_t task_row_bytes(const struct task_row *row);
 struct task_row *task_row_find(struct tasks *tasks, uint64_t number);
-/*
- * Returns the service's unfinished instance after `row`, or the first one if `row` is NULL. Returns NULL
- * after the last one.
- */
+/* Returns the service's unfinished instance after `row`, or the first one if `row` is NULL. Returns NULL
+ * after the last one. */
 struct task_row *task_row_next_instance(const struct fsm *fsm, uint64_t service, struct task_row *row);
 /* Returns a pointer to the member of `counts` that counts tasks in this state. */
 uint64_t *task_count_of(struct fsm_task_counts *counts, enum fsm_task_state state);
@@ -80,17 +74,13 @@ bool task_state_is_on_drone(enum fsm_task_state state);
 struct bytes_reader task_events_of(const struct fsm_task *task);
 /* Returns the number of encoded task events in the reader, or -1 if the bytes are not valid events. */
 int task_count_events(struct bytes_reader events);
-/*
- * Adds `change` to the instance counts of the service that `row` belongs to, if there is one. `change` is 1
- * for a new instance, and -1 for an instance that has finished or begun to stop.
- */
+/* Adds `change` to the instance counts of the service that `row` belongs to, if there is one. `change` is 1
+ * for a new instance, and -1 for an instance that has finished or begun to stop. */
 void task_row_count_instance(struct fsm *fsm, const struct task_row *row, int change);
 /* Appends the row to the list of finished texts or of finished programs, and returns that list. */
 struct finished_tasks *task_row_add_finished(struct tasks *tasks, struct task_row *row);
-/*
- * Adds the task that `command` describes, with `index` as its number. `origin` is the task's service, its
- * schedule, the finished task that it repeats, or NULL.
- */
+/* Adds the task that `command` describes, with `index` as its number. `origin` is the task's service, its
+ * schedule, the finished task that it repeats, or NULL. */
 void task_row_add(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
                   const struct fsm_task *origin, struct fsm_result *result);
 void task_row_add_instance(struct fsm *fsm, uint64_t index, const struct fsm_command *command,
@@ -100,10 +90,8 @@ void task_row_stop(struct fsm *fsm, struct task_row *row, int64_t time_ms);
 
 /* ---- task_changes.c ---- */
 
-/*
- * Adds the description in `command` as a new revision of the service, and begins the change to it. Sets the
- * result to FSM_FULL if the table of tasks is far above its limit.
- */
+/* Adds the description in `command` as a new revision of the service, and begins the change to it. Sets the
+ * result to FSM_FULL if the table of tasks is far above its limit. */
 void task_row_revise(struct fsm *fsm, uint64_t index, struct task_row *service,
                      const struct fsm_command *command, struct fsm_result *result);
 /* Marks the task to be moved off its draining drone. Returns false if the task is not on a draining drone. */
@@ -117,16 +105,12 @@ void task_row_replace_program(struct fsm *fsm, uint64_t index, struct task_row *
 
 /* ---- task_schedules.c ---- */
 
-/*
- * Sets the cron expression and the time zone of a schedule. If either changes, due times count from
- * `time_ms`.
- */
+/* Sets the cron expression and the time zone of a schedule. If either changes, due times count from
+ * `time_ms`. */
 void task_schedule_set_times(struct fsm_schedule *schedule, struct fsm_bytes cron, struct fsm_bytes zone,
                              int64_t time_ms);
-/*
- * Allocates the schedule that `command` describes; the caller owns it. If a stopped schedule of the same name
- * and application has left an unfinished run, the new schedule waits for that run.
- */
+/* Allocates the schedule that `command` describes; the caller owns it. If a stopped schedule of the same name
+ * and application has left an unfinished run, the new schedule waits for that run. */
 struct fsm_schedule *task_schedule_create(const struct tasks *tasks, const char *application,
                                           const struct fsm_command *command);
 /* Returns the unfinished run of the schedule `task`, or NULL if there is none or the task is no schedule. */
@@ -144,30 +128,22 @@ void task_row_save(struct fsm *fsm, struct task_row *row);
 
 /* ---- names.c ---- */
 
-/*
- * Returns the unfinished service or schedule of this name after `row`, or the first one if `row` is NULL.
- * Returns NULL after the last one.
- */
+/* Returns the unfinished service or schedule of this name after `row`, or the first one if `row` is NULL.
+ * Returns NULL after the last one. */
 struct task_row *task_row_next_named(struct tasks *tasks, const char *name, struct task_row *row);
-/*
- * Returns true if an unfinished service or schedule keeps a new one in `application` from having this name.
- * Two of them can share a name only if each belongs to an application, and the applications differ.
- */
+/* Returns true if an unfinished service or schedule keeps a new one in `application` from having this name.
+ * Two of them can share a name only if each belongs to an application, and the applications differ. */
 bool names_is_taken(const struct fsm *fsm, struct fsm_bytes application, struct fsm_bytes name);
 
 /* ---- description.c ---- */
 
-/*
- * Returns the application that a description names in its variable HIVE_APPLICATION, or no bytes if it names
- * none.
- */
+/* Returns the application that a description names in its variable HIVE_APPLICATION, or no bytes if it names
+ * none. */
 struct fsm_bytes description_application(struct fsm_bytes spec);
 bool description_has_data(struct fsm_bytes spec);
-/*
- * Converts a description from before format 5, when drones did not replace "$PORT_" in variables, so that it
+/* Converts a description from before format 5, when drones did not replace "$PORT_" in variables, so that it
  * keeps that meaning. Returns true if it has appended the new form to `upgraded`, and false if the
- * description stays as it is.
- */
+ * description stays as it is. */
 bool description_upgrade(struct fsm_bytes spec, struct hive_buffer *upgraded);
 
 /* ---- revisions.c ---- */

@@ -4,10 +4,8 @@
 
 #include "state/state_machine.h"
 
-/*
- * A step of the leader for a service or schedule. The numbers of this enum and of fsm_drain, fsm_task_state
- * and fsm_restart are stored, and must not change.
- */
+/* A step of the leader for a service or schedule. The numbers of this enum and of fsm_drain, fsm_task_state
+ * and fsm_restart are stored, and must not change. */
 enum fsm_step {
     FSM_STEP_NONE = 0,
     FSM_STEP_START = 1, /* adds an instance, perhaps as a spare that will replace `instance` */
@@ -33,10 +31,8 @@ enum fsm_task_state {
     FSM_TASK_FAILED = 5,
     FSM_TASK_STOPPED = 6,
     FSM_TASK_LOST = 7,
-    /*
-     * An unfinished task of a restored backup. The original cluster may have run it, so it waits until a user
-     * releases it.
-     */
+    /* An unfinished task of a restored backup. The original cluster may have run it, so it waits until a user
+     * releases it. */
     FSM_TASK_HELD = 8,
     /* A service. It does not run itself, but is the template for other tasks, its instances. */
     FSM_TASK_SERVICE = 9,
@@ -66,10 +62,8 @@ enum fsm_restart {
 struct fsm_drone {
     /* The drone's address, name and release. None of them is NULL. */
     const char *address, *name, *version;
-    /*
-     * The host name of the drone's machine. It is empty if the drone has sent none, or if another drone has
-     * that name (fsm_drone_may_use_hostname).
-     */
+    /* The host name of the drone's machine. It is empty if the drone has sent none, or if another drone has
+     * that name (fsm_drone_may_use_hostname). */
     const char *hostname;
     uint32_t capacity;
     int64_t registered_at_ms;
@@ -86,16 +80,13 @@ struct fsm_drone {
 #define FSM_CRON_BYTES 256
 
 struct fsm_schedule {
-    /*
-     * The cron expression and time zone (base/cron.h). The state does not interpret them, as the time zone
-     * data of two queens can differ.
-     */
+    /* The cron expression and time zone (base/cron.h). The state does not interpret them, as the time zone
+     * data of two queens can differ. */
     char cron[FSM_CRON_BYTES], zone[HIVE_NAME_BYTES];
     /* The time at which `cron` or `zone` was last changed. */
     int64_t changed_at_ms;
-    /*
-     * The time on the leader's wall clock up to which no run is due, or 0 if no step has followed the change.
-     */
+    /* The time on the leader's wall clock up to which no run is due, or 0 if no step has followed the
+     * change. */
     int64_t served_ms;
     /* The number of the last run, which is the only one that can be unfinished, or 0. */
     uint64_t last_run;
@@ -109,32 +100,25 @@ struct fsm_task {
     uint64_t number;
     /* The task's name. It may be empty, but is never NULL. */
     const char *name;
-    /*
-     * The name of the driver that runs the task; never NULL. The kind "text" has a `text`, all others a
-     * `spec`.
-     */
+    /* The name of the driver that runs the task; never NULL. The kind "text" has a `text`, all others a
+     * `spec`. */
     const char *kind;
     struct fsm_bytes text, spec;
     enum fsm_task_state state;
     enum fsm_restart restart;
     /* True if a stop was requested. It stays set after the task has ended. */
     bool is_stopping;
-    /*
-     * True if the task is to be stopped on its drone and then be pending again, as in a drain or a restart.
-     */
+    /* True if the task is to be stopped on its drone and then be pending again, as in a drain or a
+     * restart. */
     bool is_moving;
     /* True if the task is moving because of TASK_RESTART, and so runs again however this attempt ends. */
     bool must_restart;
-    /*
-     * True for a service, whatever its state. `replicas` is the number of instances that it should have, and
-     * `instances` the number that it has that are neither finished nor stopping.
-     */
+    /* True for a service, whatever its state. `replicas` is the number of instances that it should have, and
+     * `instances` the number that it has that are neither finished nor stopping. */
     bool is_service;
     uint32_t replicas, instances;
-    /*
-     * The number of those instances that are from before the last TASK_CHANGE, and the log index of that
-     * command or 0. An instance keeps the index that its service had when the instance was made.
-     */
+    /* The number of those instances that are from before the last TASK_CHANGE, and the log index of that
+     * command or 0. An instance keeps the index that its service had when the instance was made. */
     uint32_t outdated;
     uint64_t changed_index;
     /* For an instance, the number of its service; otherwise 0. */
@@ -172,28 +156,22 @@ struct fsm_task {
     uint32_t local_restarts;
     /* The drone that had the task when that drone's last drain began, or empty; never NULL. */
     const char *drained_from;
-    /*
-     * For an instance: its number among the instances with data, from 1, and the instance that it was started
-     * to replace. Each is 0 if there is none.
-     */
+    /* For an instance: its number among the instances with data, from 1, and the instance that it was started
+     * to replace. Each is 0 if there is none. */
     uint32_t slot;
     uint64_t replaces;
     /* The number of the task's revision, from 1. */
     uint32_t revision;
-    /*
-     * For a service: the last revision that has stayed up, and the revision that the last change has undone.
-     * Each is 0 if there is none.
-     */
+    /* For a service: the last revision that has stayed up, and the revision that the last change has undone.
+     * Each is 0 if there is none. */
     uint32_t good_revision, rolled_back_from;
-    /*
-     * Whether the service's last change is incomplete, and whether that change has needed FSM_STEP_MAKE_ROOM.
-     */
+    /* Whether the service's last change is incomplete, and whether that change has needed
+     * FSM_STEP_MAKE_ROOM. */
     bool is_changing, has_made_room;
     /* The encoded revisions, which fsm_revisions_of reads. */
     struct fsm_bytes revisions;
-    /*
-     * For a schedule in any state, its times and results; otherwise NULL. Its steps set `changed_index`, too.
-     */
+    /* For a schedule in any state, its times and results; otherwise NULL. Its steps set `changed_index`,
+     * too. */
     struct fsm_schedule *schedule;
     /* For a run, the number of its schedule; otherwise 0. */
     uint64_t scheduled_by;
@@ -218,21 +196,15 @@ void fsm_task_each_event(const struct fsm_task *task,
 
 /* Returns true if the task is assigned or running. */
 bool fsm_task_is_on_drone(const struct fsm_task *task);
-/*
- * Returns true if the task is a job of an application that has failed or is lost. From format 6 on, such a
- * job can be stopped although it has finished.
- */
+/* Returns true if the task is a job of an application that has failed or is lost. From format 6 on, such a
+ * job can be stopped although it has finished. */
 bool fsm_task_is_failed_job(const struct fsm_task *task);
-/*
- * Returns true if clients can use the task: it runs, has passed its check, is reachable, and is not being
- * stopped.
- */
+/* Returns true if clients can use the task: it runs, has passed its check, is reachable, and is not being
+ * stopped. */
 bool fsm_task_is_ready(const struct fsm_task *task);
 
-/*
- * Returns true if the task seems to have run for HIVE_UPDATE_UP_MS at `time_ms`, on the clock of the state,
- * and is not moving.
- */
+/* Returns true if the task seems to have run for HIVE_UPDATE_UP_MS at `time_ms`, on the clock of the state,
+ * and is not moving. */
 bool fsm_task_is_up(const struct fsm_task *task, int64_t time_ms);
 
 /* Writes the id of the task with this number, such as "task-42", to `id`. */
@@ -241,26 +213,20 @@ void fsm_task_id(uint64_t number, char id[HIVE_ID_BYTES]);
 uint64_t fsm_task_number(const char *id);
 
 bool fsm_drone_get(const struct fsm *fsm, const char *address, struct fsm_drone *drone);
-/*
- * Visits the registered drones with addresses greater than `after` in byte order, until `visit` returns
- * false. An empty `after` starts at the first drone.
- */
+/* Visits the registered drones with addresses greater than `after` in byte order, until `visit` returns
+ * false. An empty `after` starts at the first drone. */
 void fsm_drone_each(const struct fsm *fsm, const char *after,
                     bool (*visit)(const struct fsm_drone *drone, void *context), void *context);
 /* Returns the host name of the registered or lost drone at this address, or "" if it is unknown. */
 const char *fsm_drone_hostname(const struct fsm *fsm, const char *address);
-/*
- * Returns true if the drone at `address` may use `hostname`, because no other registered drone has that word
- * as its name or host name.
- */
+/* Returns true if the drone at `address` may use `hostname`, because no other registered drone has that word
+ * as its name or host name. */
 bool fsm_drone_may_use_hostname(const struct fsm *fsm, const char *address, const char *hostname);
 size_t fsm_drone_count(const struct fsm *fsm);
 /* The number of lost drones that the state remembers. */
 #define FSM_LOST_DRONES 100
-/*
- * Visits the last drones that were removed without a drain and have not returned, oldest first. They are
- * recorded from format 5 on.
- */
+/* Visits the last drones that were removed without a drain and have not returned, oldest first. They are
+ * recorded from format 5 on. */
 void fsm_drone_each_lost(const struct fsm *fsm, void (*visit)(const struct fsm_drone *drone, void *context),
                          void *context);
 

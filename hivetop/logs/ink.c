@@ -29,10 +29,8 @@ static int hue_of_index(int index)
     return hue_of_channels(index / CUBE_SIDE / CUBE_SIDE, index / CUBE_SIDE % CUBE_SIDE, index % CUBE_SIDE);
 }
 
-/*
- * Applies the first of `count` numeric parameters to `ink`. Returns how many numbers that parameter has used
- * up.
- */
+/* Applies the first of `count` numeric parameters to `ink`. Returns how many numbers that parameter has used
+ * up. */
 static size_t apply(struct ink *ink, const int *numbers, size_t count)
 {
     int number = numbers[0] >= FRONT + BRIGHT ? numbers[0] - BRIGHT : numbers[0];

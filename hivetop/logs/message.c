@@ -24,10 +24,8 @@ static bool is_output(const char *data, size_t bytes)
     return at < bytes && data[at] == ':';
 }
 
-/*
- * Returns the position of the last character of the escape sequence that begins at `at`. The sequence is a
- * colour, a title, or anything else that is meant for a terminal (ECMA-48).
- */
+/* Returns the position of the last character of the escape sequence that begins at `at`. The sequence is a
+ * colour, a title, or anything else that is meant for a terminal (ECMA-48). */
 static size_t end_of_sequence(const struct hive_buffer *text, size_t at)
 {
     size_t end = at + 1;
@@ -45,11 +43,9 @@ static size_t end_of_sequence(const struct hive_buffer *text, size_t at)
     return end;
 }
 
-/*
- * Removes escape sequences and control characters from `text`, and leaves what a terminal would show: of a
+/* Removes escape sequences and control characters from `text`, and leaves what a terminal would show: of a
  * progress bar, only its last state. `ink` follows the changes of colour. `inks` is empty, or has room for
- * the colour of each byte and receives it.
- */
+ * the colour of each byte and receives it. */
 static void drop_control(struct hive_buffer *text, struct hive_buffer *inks, struct ink *ink)
 {
     static_assert(sizeof *ink == 1, "both buffers have the same indexes");

@@ -14,9 +14,8 @@ struct message {
     struct message_file *file;
     /* The line's place in the order of the file. A number is never reused. */
     int64_t serial;
-    /*
-     * The Unix time. A line without a time has the time at which it was read, or 0 if it was there already.
-     */
+    /* The Unix time. A line without a time has the time at which it was read, or 0 if it was there
+     * already. */
     int64_t time_ms;
     /* The time by which lines are sorted; never decreases within a file. */
     int64_t order_ms;
@@ -26,15 +25,11 @@ struct message {
     /* The serial of the filter that `is_match` is the result of. */
     unsigned filtered;
     bool is_match;
-    /*
-     * The number of rows that the line takes if it is wrapped at `wrap_columns`, which is 0 until they are
-     * counted.
-     */
+    /* The number of rows that the line takes if it is wrapped at `wrap_columns`, which is 0 until they are
+     * counted. */
     int wrap_rows, wrap_columns;
-    /*
-     * The colour of each byte of `text`, stored behind it, or NULL without colours; and the colour at its
-     * end.
-     */
+    /* The colour of each byte of `text`, stored behind it, or NULL without colours; and the colour at its
+     * end. */
     const struct ink *inks;
     struct ink last_ink;
     /* The line without time, level and control characters. */

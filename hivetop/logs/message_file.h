@@ -20,9 +20,8 @@ struct message_file {
     char name[HIVE_ADDRESS_BYTES];
     int place;
     struct hive_log_reader reader;
-    /*
-     * The file is the output of a program, whose lines are shown as they are. Set this before the first read.
-     */
+    /* The file is the output of a program, whose lines are shown as they are. Set this before the first
+     * read. */
     bool is_plain;
     /* The names that replace addresses in the lines, or NULL. Not owned. */
     const struct log_names *names;
@@ -65,10 +64,8 @@ void message_file_init(struct message_file *file, const char *name, const char *
                        size_t max_bytes);
 void message_file_finish(struct message_file *file);
 
-/*
- * Reads what was added to the file since the last call. Returns flags of enum message_file_change. After
- * MESSAGE_FILE_CHANGED, pointers to messages are invalid.
- */
+/* Reads what was added to the file since the last call. Returns flags of enum message_file_change. After
+ * MESSAGE_FILE_CHANGED, pointers to messages are invalid. */
 unsigned message_file_read(struct message_file *file);
 
 /* Returns true if the file has earlier lines that were not read yet, and there is room for them. */

@@ -15,9 +15,8 @@ struct message_filter {
 };
 
 struct message_list {
-    /*
-     * All lines, sorted by time, then file, then place in the file. The array is owned; the messages are not.
-     */
+    /* All lines, sorted by time, then file, then place in the file. The array is owned; the messages are
+     * not. */
     struct message **all;
     size_t all_count, all_capacity;
     /* all[0, unfiltered) must still be filtered. */
@@ -37,10 +36,8 @@ void message_list_restart(struct message_list *list);
 
 void message_list_add(struct message_list *list, struct message *line, const struct message_filter *filter);
 
-/*
- * Applies the filter to up to `lines` further lines, from new to old. Returns true if lines are left to
- * filter.
- */
+/* Applies the filter to up to `lines` further lines, from new to old. Returns true if lines are left to
+ * filter. */
 bool message_list_filter(struct message_list *list, const struct message_filter *filter, size_t lines);
 
 /* Returns the index in `shown` of the first match at this time or later, or `last` if there is none. */

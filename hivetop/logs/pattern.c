@@ -7,11 +7,9 @@
 
 #define LONG_BYTES 4096
 
-/*
- * Returns why a regular expression is refused, or NULL if it is accepted. Expressions are compiled while they
+/* Returns why a regular expression is refused, or NULL if it is accepted. Expressions are compiled while they
  * are typed, so those that could take very long are refused: back references, and repetition counts that
- * multiply.
- */
+ * multiply. */
 static const char *find_danger(const char *text)
 {
     int counts = 0, doublings = 0;
@@ -63,10 +61,8 @@ void pattern_compile(struct pattern *pattern)
                             regcomp(&pattern->anchored, anchored, REG_EXTENDED | REG_ICASE | REG_NOSUB) == 0;
 }
 
-/*
- * Returns true if `text` is long, and one pass of the anchored expression shows that it has no match. The
- * text must be validly encoded for that, since a dot matches only valid characters.
- */
+/* Returns true if `text` is long, and one pass of the anchored expression shows that it has no match. The
+ * text must be validly encoded for that, since a dot matches only valid characters. */
 static bool is_ruled_out(const struct pattern *pattern, const char *text)
 {
     return pattern->has_anchored && strnlen(text, LONG_BYTES) == LONG_BYTES &&

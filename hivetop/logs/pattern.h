@@ -8,10 +8,8 @@
 
 #define PATTERN_BYTES 128
 
-/*
- * A pattern matches text regardless of case. A leading "~" starts a regular expression; "!" inverts the
- * match.
- */
+/* A pattern matches text regardless of case. A leading "~" starts a regular expression; "!" inverts the
+ * match. */
 struct pattern {
     /* The pattern as it was typed. An empty pattern matches everything. */
     char source[PATTERN_BYTES];
@@ -33,10 +31,8 @@ void pattern_finish(struct pattern *pattern);
 
 bool pattern_matches(const struct pattern *pattern, const char *text);
 
-/*
- * Finds the first match in `text` from the offset `from` on, and sets `start` and `end` to its byte offsets.
- * Inversion is ignored. Returns false if there is no match.
- */
+/* Finds the first match in `text` from the offset `from` on, and sets `start` and `end` to its byte offsets.
+ * Inversion is ignored. Returns false if there is no match. */
 bool pattern_find(const struct pattern *pattern, const char *text, size_t from, size_t *start, size_t *end);
 
 #endif

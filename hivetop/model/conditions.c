@@ -113,10 +113,8 @@ void node_reason(const struct node *node, char *text, size_t bytes)
 
 /* ---- events ---- */
 
-/*
- * Adds the event that a node is up or answers again. Another process means a restart, even if no poll saw the
- * node down.
- */
+/* Adds the event that a node is up or answers again. Another process means a restart, even if no poll saw the
+ * node down. */
 static void report_up(struct model *model, const struct node *node, enum condition before)
 {
     struct events *events = &model->events;
@@ -134,10 +132,8 @@ static void report_up(struct model *model, const struct node *node, enum conditi
                    node->name);
 }
 
-/*
- * Returns true if the launcher's events already report this change of condition: the launcher has paused,
- * resumed or ended the node. A death does not count, since the node's last message says more.
- */
+/* Returns true if the launcher's events already report this change of condition: the launcher has paused,
+ * resumed or ended the node. A death does not count, since the node's last message says more. */
 static bool is_reported(const struct model *model, const struct node *node, enum condition before)
 {
     return model->has_launcher_events && model->has_launcher && node->is_supervised &&
@@ -186,11 +182,9 @@ void model_forget_action(struct node *node)
     node->action_is_done = false;
 }
 
-/*
- * Returns the Unix time at which the node got its present condition. The launcher knows when it stopped or
+/* Returns the Unix time at which the node got its present condition. The launcher knows when it stopped or
  * paused a process, and when the process ended. Otherwise, a node that does not answer was well until its
- * last answer.
- */
+ * last answer. */
 static int64_t find_since(const struct model *model, const struct node *node)
 {
     bool is_known = node->is_supervised && node->changed_ms && node->changed_ms < model->unix_ms;

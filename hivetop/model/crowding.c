@@ -18,9 +18,8 @@ static bool is_movable_instance(const struct task *task, const struct task *serv
     return task->service == service->number && is_listed && task->state == TASK_RUNNING && !task->has_data;
 }
 
-/*
- * Returns the number of drones that run movable instances of the service, or 0 if no drone runs two of them.
- */
+/* Returns the number of drones that run movable instances of the service, or 0 if no drone runs two of
+ * them. */
 static size_t count_shared_drones(const struct task_list *list, const struct task *service)
 {
     const char *drones[HIVE_REPLICAS];

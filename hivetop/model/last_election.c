@@ -1,7 +1,5 @@
-/*
- * Chooses the election or write to show. If the queens report no events, the timeline stands in for them; it
- * has roles, but no messages.
- */
+/* Chooses the election or write to show. If the queens report no events, the timeline stands in for them; it
+ * has roles, but no messages. */
 #include "model/last_election.h"
 
 #include <stdio.h>
@@ -21,10 +19,8 @@ static size_t last_leadership(const struct spans *spans, size_t end)
     return end;
 }
 
-/*
- * Adds an event to the story for each recent span of the queen `name`. The last leadership before those spans
- * is added, too: it shows whose loss has caused an election of many rounds.
- */
+/* Adds an event to the story for each recent span of the queen `name`. The last leadership before those spans
+ * is added, too: it shows whose loss has caused an election of many rounds. */
 static void add_spans(struct hive_story *story, const char *name, const struct spans *spans, bool is_presence)
 {
     static const enum hive_event_kind kinds[] = {
@@ -81,10 +77,8 @@ static bool is_open_attempt(const struct model *model, const struct hive_event *
     return !node->health.leader[0] || node->health.term >= event->term; /* the winner's events may be late */
 }
 
-/*
- * Returns the event that the election to show leads to: the last win, or a later attempt that is still open.
- * Returns NULL if that election is unknown.
- */
+/* Returns the event that the election to show leads to: the last win, or a later attempt that is still open.
+ * Returns NULL if that election is unknown. */
 static const struct hive_event *find_outcome(const struct model *model, const struct hive_story *story)
 {
     const struct hive_event *outcome = NULL;
@@ -135,10 +129,8 @@ static void find_write(const struct model *model, const struct hive_event *reque
     write_find(write, &model->story, first, election_settled_us(model->unix_ms * 1000, model->slow));
 }
 
-/*
- * Fills `write` with the newest write, or with an earlier one whose entry was replaced after the newest was
- * sent.
- */
+/* Fills `write` with the newest write, or with an earlier one whose entry was replaced after the newest was
+ * sent. */
 static void choose_write(const struct model *model, struct write_diagram *write)
 {
     const struct hive_story *story = &model->story;

@@ -8,9 +8,8 @@
 #include "model/model.h"
 
 struct last_election {
-    /*
-     * The election. Its first lanes are the model's queens, in their order. It has no steps if none is known.
-     */
+    /* The election. Its first lanes are the model's queens, in their order. It has no steps if none is
+     * known. */
     struct election election;
     /* The write, whose lanes begin in the same way. At most one of the two diagrams has steps. */
     struct write_diagram write;

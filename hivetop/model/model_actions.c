@@ -5,10 +5,8 @@
 #include "model/action.h"
 #include "model/model_private.h"
 
-/*
- * Adds the event for an action that the user has completed. `time_ms` is the time of the request, so the
- * event comes before all that the action causes.
- */
+/* Adds the event for an action that the user has completed. `time_ms` is the time of the request, so the
+ * event comes before all that the action causes. */
 static void report_action(struct model *model, const struct action *action, int64_t time_ms)
 {
     bool is_launchers = (action->kind >= ACTION_KILL && action->kind <= ACTION_HEAL) ||

@@ -56,10 +56,8 @@ static void observe_warnings(struct model *model, const struct node *node, const
             ADD(EVENT_GOOD, EVENT_OTHER, "%s has ended", before->warnings[i].detail);
 }
 
-/*
- * Adds an event for each member that was added or removed since the node's last answer. If the number of
- * members is the same, a member has only got another address.
- */
+/* Adds an event for each member that was added or removed since the node's last answer. If the number of
+ * members is the same, a member has only got another address. */
 static void observe_members(struct model *model, const struct node *node, const struct hive_health *now)
 {
     bool has_grown = now->peer_count > node->health.peer_count;

@@ -7,10 +7,8 @@
 
 #define GOAL_MS 2000
 
-/*
- * Returns the log index that a member has reached: the lower of what it reports itself and what it has
- * acknowledged to the leader. Returns UINT64_MAX if neither is known.
- */
+/* Returns the log index that a member has reached: the lower of what it reports itself and what it has
+ * acknowledged to the leader. Returns UINT64_MAX if neither is known. */
 static uint64_t reached_by(const struct summary *summary, const struct node *node)
 {
     const struct hive_peer_health *peer = summary_peer(summary, node->address);

@@ -13,10 +13,8 @@ struct service_events {
 
 void service_events_finish(struct service_events *seen);
 
-/*
- * Adds events to the model for the services that have changed since the listing in `seen`, and updates
- * `seen`. `list` must be a complete listing of at least the unfinished tasks.
- */
+/* Adds events to the model for the services that have changed since the listing in `seen`, and updates
+ * `seen`. `list` must be a complete listing of at least the unfinished tasks. */
 void service_events_take(struct service_events *seen, const struct task_list *list, struct model *model);
 
 #endif

@@ -4,11 +4,9 @@
 
 #include "model/model.h"
 
-/*
- * Returns true if the `bytes` at offset `at` of the node's name tell it from all other nodes. A suffix is
+/* Returns true if the `bytes` at offset `at` of the node's name tell it from all other nodes. A suffix is
  * compared with the ends of the other names, a prefix with their starts, and a middle part with any place in
- * them.
- */
+ * them. */
 static bool is_unique(const struct model *model, const struct node *node, size_t at, size_t bytes)
 {
     const char *part = node->name + at;

@@ -39,10 +39,8 @@ static const struct {
     [HIVE_EVENT_WRITE_UNKNOWN] = {true, EVENT_WARNING, EVENT_OTHER, ACTION_NONE},
 };
 
-/*
- * Returns true if the event separates the nodes in the list `side` from all others. The event's list of the
- * others may lack its last drones if it is long.
- */
+/* Returns true if the event separates the nodes in the list `side` from all others. The event's list of the
+ * others may lack its last drones if it is long. */
 static bool is_partition(const struct model *model, const struct hive_event *event, const char *side)
 {
     for (size_t i = 0; i < model->node_count; i++) {
@@ -67,10 +65,8 @@ static bool is_own_link_action(const struct model *model, const struct hive_even
            strcmp(own->other, event->peer) == 0;
 }
 
-/*
- * Returns true if the user's last action has caused the event, and then forgets the action. An action causes
- * only one event: the next such event is another program's.
- */
+/* Returns true if the user's last action has caused the event, and then forgets the action. An action causes
+ * only one event: the next such event is another program's. */
 static bool claim_event(struct model *model, const struct hive_event *event)
 {
     enum action_kind action = looks[event->kind].action;
@@ -96,10 +92,8 @@ static void use_name(const struct model *model, char address[HIVE_EVENT_NODES_BY
         snprintf(address, HIVE_EVENT_NODES_BYTES, "%.*s", HIVE_EVENT_NODES_BYTES - 1, node->name);
 }
 
-/*
- * Returns true if the event says that a follower has caught up which was started after the leader's election.
- * Only that is news, since any follower can be a moment behind after an election.
- */
+/* Returns true if the event says that a follower has caught up which was started after the leader's election.
+ * Only that is news, since any follower can be a moment behind after an election. */
 static bool has_caught_up_after_start(const struct hive_story *story, const struct hive_event *event)
 {
     if (event->kind != HIVE_EVENT_CAUGHT_UP)
@@ -108,11 +102,9 @@ static bool has_caught_up_after_start(const struct hive_story *story, const stru
     return start && story_last_before(story, start, HIVE_EVENT_LEADER, event->node, event->term);
 }
 
-/*
- * Adds an event of the story to the model's list of events for the screen. The death and the return of a node
+/* Adds an event of the story to the model's list of events for the screen. The death and the return of a node
  * are reported as changes of its condition instead (see is_reported in conditions.c), unless `is_missed` says
- * that they were over before the first poll.
- */
+ * that they were over before the first poll. */
 static void show_event(struct model *model, const struct hive_event *event, bool is_missed)
 {
     char text[EVENT_TEXT_BYTES];
@@ -136,10 +128,8 @@ static void show_event(struct model *model, const struct hive_event *event, bool
         events_add_from_story(&model->events, event, level, kind, text);
 }
 
-/*
- * Returns true if no events of the queen up to `time_us` are still to come: it is not up, reports no events,
- * or has answered since and has no events that are not taken yet.
- */
+/* Returns true if no events of the queen up to `time_us` are still to come: it is not up, reports no events,
+ * or has answered since and has no events that are not taken yet. */
 static bool is_heard(const struct model *model, const struct node *node, int64_t time_us)
 {
     int64_t answered_ms = model->unix_ms - (model->now_ms - node->answered_ms);
@@ -160,11 +150,9 @@ void model_settle_story(struct model *model)
     model->has_open_story = false;
 }
 
-/*
- * Removes the events of old writes from the story when the write of `value` begins. A write has dozens of
+/* Removes the events of old writes from the story when the write of `value` begins. A write has dozens of
  * events, which must not displace those of elections. The event of the leader that has appended a write stays
- * longer, since it names the entry in the picture of the logs.
- */
+ * longer, since it names the entry in the picture of the logs. */
 static void forget_old_writes(struct hive_story *story, uint64_t value)
 {
     size_t end = 0, kept = 0;

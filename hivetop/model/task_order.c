@@ -74,10 +74,8 @@ static int compare_number(const void *number, const void *task)
     return (wanted < own) - (wanted > own);
 }
 
-/*
- * Returns the figure by which a task is sorted in this order, or 0 if it has none. The figure is rounded, so
- * that idle programs keep their places.
- */
+/* Returns the figure by which a task is sorted in this order, or 0 if it has none. The figure is rounded, so
+ * that idle programs keep their places. */
 static uint64_t weight_of(const struct task *task, enum task_order order)
 {
     if (order == TASKS_BY_AGE || !task->usage.has_cpu)

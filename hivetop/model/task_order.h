@@ -18,10 +18,8 @@ void task_order_measure(struct task_list *list, const struct model *model);
 struct usage_history task_order_history(const struct task_list *list, const struct model *model,
                                         uint64_t number);
 
-/*
- * Sorts the tasks in `shown` by `order`, with instances under their service, and sets their `is_nested` and
- * `is_new`. On entry, `shown` must have the newest task first.
- */
+/* Sorts the tasks in `shown` by `order`, with instances under their service, and sets their `is_nested` and
+ * `is_new`. On entry, `shown` must have the newest task first. */
 void task_order_arrange(struct task **shown, size_t count, enum task_order order);
 
 #endif

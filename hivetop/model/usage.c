@@ -23,10 +23,8 @@ double usage_at(const struct usage_history *history, enum usage_figure figure, i
     return history && age >= 0 && age < history->count ? (double)history->samples[age][figure] : -1;
 }
 
-/*
- * Returns the history `before`, shifted by `steps` samples, with `now` as its newest sample. If `steps` is 0,
- * the newest sample is replaced. `before` may be NULL.
- */
+/* Returns the history `before`, shifted by `steps` samples, with `now` as its newest sample. If `steps` is 0,
+ * the newest sample is replaced. `before` may be NULL. */
 static struct usage_history advance(const struct usage_history *before, int steps,
                                     const struct hive_usage *now)
 {

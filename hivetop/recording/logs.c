@@ -1,7 +1,5 @@
-/*
- * Copies log files into a recording. A replay makes files of them again, so that they are shown and searched
- * like those of a live cluster.
- */
+/* Copies log files into a recording. A replay makes files of them again, so that they are shown and searched
+ * like those of a live cluster. */
 #include "recording/logs.h"
 
 #include <stdio.h>
@@ -33,9 +31,8 @@ static void copy_rest(struct log_copier *copier, struct copied_log *log, const c
     hive_buffer_finish(&piece);
 }
 
-/*
- * Copies PATH.old into the recording as the beginning of the log PATH. A log that was full has got that name.
- */
+/* Copies PATH.old into the recording as the beginning of the log PATH. A log that was full has got that
+ * name. */
 static void copy_old(struct log_copier *copier, const char *path, int64_t time_ms, struct hive_buffer *lines)
 {
     struct copied_log old = {0};

@@ -20,9 +20,8 @@ struct log_copier {
     size_t count, bytes;
 };
 
-/*
- * Appends what is new in the log file at `path` to `lines`, as lines of a recording with the time `time_ms`.
- */
+/* Appends what is new in the log file at `path` to `lines`, as lines of a recording with the time
+ * `time_ms`. */
 void log_copier_copy(struct log_copier *copier, const char *path, int64_t time_ms, struct hive_buffer *lines);
 void log_copier_finish(struct log_copier *copier);
 
@@ -35,17 +34,13 @@ struct recorded_logs {
     size_t count, bytes;
 };
 
-/*
- * Appends the text of a recording's line to its log file in memory, if the line has the type "log". Other
- * lines are ignored.
- */
+/* Appends the text of a recording's line to its log file in memory, if the line has the type "log". Other
+ * lines are ignored. */
 void recorded_logs_take(struct recorded_logs *logs, const cJSON *line);
 void recorded_logs_finish(struct recorded_logs *logs);
 
-/*
- * Returns a path from which the node's recorded output, or with `is_network` its messages, can be read.
- * Returns NULL if the recording has no such log.
- */
+/* Returns a path from which the node's recorded output, or with `is_network` its messages, can be read.
+ * Returns NULL if the recording has no such log. */
 const char *recorded_logs_path(const struct recorded_logs *logs, const char *node, bool is_network);
 
 #endif

@@ -16,9 +16,8 @@
 #include "recording/logs.h"
 #include "recording/recording.h"
 
-/*
- * How long to wait for the reader of a pipe, while recording and at the end, and how much is buffered for it.
- */
+/* How long to wait for the reader of a pipe, while recording and at the end, and how much is buffered for
+ * it. */
 #define PIPE_WAIT_MS  10
 #define LAST_WAIT_MS  5000
 #define BACKLOG_BYTES ((size_t)64 * 1024 * 1024)
@@ -34,11 +33,9 @@ struct recorder {
     struct log_copier logs;
 };
 
-/*
- * Opens the file for a recording, and returns its descriptor or a negative errno. A new file is readable by
+/* Opens the file for a recording, and returns its descriptor or a negative errno. A new file is readable by
  * the user alone, since a recording has all answers of the cluster. Pipes and devices are allowed, except
- * disks. A file that is not empty is refused: it may be the recording of a crash.
- */
+ * disks. A file that is not empty is refused: it may be the recording of a crash. */
 static int open_file(const char *path, struct hive_error *error)
 {
     struct stat status;

@@ -7,10 +7,8 @@
 
 struct recorder;
 
-/*
- * Creates the file of a recording, and writes the model's nodes to it. The model must have no answers yet.
- * Returns NULL and sets `error` if the file cannot be written, or is not empty.
- */
+/* Creates the file of a recording, and writes the model's nodes to it. The model must have no answers yet.
+ * Returns NULL and sets `error` if the file cannot be written, or is not empty. */
 struct recorder *recorder_open(const char *path, const struct model *model, struct hive_error *error);
 
 /* Records one update of the model. This is an update_listener whose context is the recorder. */
@@ -22,10 +20,8 @@ void recorder_copy_log(struct recorder *recorder, const struct model *model, con
 /* Records that another cluster is shown from now on, with the nodes of `model`. */
 void recorder_restart(struct recorder *recorder, const struct model *model);
 
-/*
- * Writes the buffered lines. Returns 0, or a negative errno with a message. An error is returned only once,
- * and ends the recording.
- */
+/* Writes the buffered lines. Returns 0, or a negative errno with a message. An error is returned only once,
+ * and ends the recording. */
 int recorder_flush(struct recorder *recorder, struct hive_error *error);
 
 /* Returns true if buffered lines are waiting to be written. */
@@ -34,10 +30,8 @@ bool recorder_has_lines(const struct recorder *recorder);
 /* Returns 0, or the negative errno that has ended the recording, with a message in `error`. */
 int recorder_check(const struct recorder *recorder, struct hive_error *error);
 
-/*
- * Writes the remaining lines, closes the file and frees the recorder, which may be NULL. Returns 0, or the
- * error that has ended the recording.
- */
+/* Writes the remaining lines, closes the file and frees the recorder, which may be NULL. Returns 0, or the
+ * error that has ended the recording. */
 int recorder_close(struct recorder *recorder, struct hive_error *error);
 
 #endif

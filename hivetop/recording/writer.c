@@ -149,10 +149,8 @@ void recording_write_nodes(struct recording_writer *writer, const struct model *
     free(file.nodes);
 }
 
-/*
- * Records the node's present state: its last answer in full, as if it were the first one, its usage, the
- * failed polls since, and whether it is stopped.
- */
+/* Records the node's present state: its last answer in full, as if it were the first one, its usage, the
+ * failed polls since, and whether it is stopped. */
 static void write_answer(struct recording_writer *writer, const struct model *model, const struct node *node)
 {
     struct node unknown = *node;

@@ -1,8 +1,6 @@
-/*
- * The handlers of the keys that change nodes and links. Each one finds the nodes that its action applies to,
+/* The handlers of the keys that change nodes and links. Each one finds the nodes that its action applies to,
  * or says why the action is impossible. An action names the process that the node had when the key was
- * pressed.
- */
+ * pressed. */
 #include "model/crowding.h"
 #include "screens/screens.h"
 #include "ui/task_poller.h"
@@ -22,10 +20,8 @@ bool actions_is_possible(const struct press *press, const struct node *node, enu
     return false;
 }
 
-/*
- * Writes the names of the nodes, separated by commas, into the requested action. If they do not fit, says so
- * in the status line and returns false.
- */
+/* Writes the names of the nodes, separated by commas, into the requested action. If they do not fit, says so
+ * in the status line and returns false. */
 static bool name_nodes(const struct press *press, const struct node *const *nodes, size_t count)
 {
     char *names = press->ui->request.action.node;
@@ -37,10 +33,8 @@ static bool name_nodes(const struct press *press, const struct node *const *node
     return used < bytes;
 }
 
-/*
- * Prepares an action of this kind in `ui->request`, with one part for each node. Returns false if there are
- * no nodes, or if their names are too long, which the status line then says.
- */
+/* Prepares an action of this kind in `ui->request`, with one part for each node. Returns false if there are
+ * no nodes, or if their names are too long, which the status line then says. */
 static bool aim(const struct press *press, enum action_kind kind, const struct node *const *nodes,
                 size_t count)
 {

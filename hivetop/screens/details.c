@@ -8,10 +8,8 @@ struct details {
     /* The node whose details are shown, and the index of their first visible line. */
     char address[HIVE_ADDRESS_BYTES];
     int first;
-    /*
-     * The number of visible rows and the highest value of `first`, from the layout. If `first_max` is 0, the
-     * page keys move the selection instead.
-     */
+    /* The number of visible rows and the highest value of `first`, from the layout. If `first_max` is 0, the
+     * page keys move the selection instead. */
     int rows, first_max;
 };
 
@@ -100,10 +98,8 @@ static unsigned mouse(const struct press *press, enum tag_kind tag)
     return REACTION_NONE;
 }
 
-/*
- * Lays out the panels, and decides how far the page keys can scroll the details. The page keys go to the
- * focused list instead if that is the list of events, or a list of nodes that is cut off on a wide screen.
- */
+/* Lays out the panels, and decides how far the page keys can scroll the details. The page keys go to the
+ * focused list instead if that is the list of events, or a list of nodes that is cut off on a wide screen. */
 static void layout(struct ui *ui, void *state, struct view *view)
 {
     struct details *details = state;

@@ -1,7 +1,5 @@
-/*
- * The screen that shows all events, and two pages that any key closes: the causes of an event, and the
- * results of the safety checks.
- */
+/* The screen that shows all events, and two pages that any key closes: the causes of an event, and the
+ * results of the safety checks. */
 #include "screens/screens.h"
 
 unsigned events_toggle(const struct press *press)

@@ -46,10 +46,8 @@ static void add(struct listing *listing, const struct key *key, const char *text
     listing->lines[listing->count++] = (struct help_line){key, text, is_heading};
 }
 
-/*
- * Returns true if a key of the screen `owner` belongs in its section: the system supports the key, the key
- * has this meaning now, and the first steps do not list it already.
- */
+/* Returns true if a key of the screen `owner` belongs in its section: the system supports the key, the key
+ * has this meaning now, and the first steps do not list it already. */
 static bool is_listed(const struct listing *listing, const struct screen *owner, const struct key *key)
 {
     if (!listing->ui)
@@ -61,10 +59,8 @@ static bool is_listed(const struct listing *listing, const struct screen *owner,
            keys_find(listing->ui, screen, key->codes[0]) == key;
 }
 
-/*
- * Adds a heading and the keys of `group` or, with KEYS_OWN, the keys of `screen`. Adds nothing if no key is
- * listed.
- */
+/* Adds a heading and the keys of `group` or, with KEYS_OWN, the keys of `screen`. Adds nothing if no key is
+ * listed. */
 static void add_section(struct listing *listing, enum key_group group, const struct screen *screen)
 {
     int start = listing->count;
@@ -84,10 +80,8 @@ static void add_section(struct listing *listing, enum key_group group, const str
     add(listing, NULL, "", false);
 }
 
-/*
- * Adds the section of each group except `first`, which is already listed. The help of the main screen also
- * gets a section for each screen's own keys.
- */
+/* Adds the section of each group except `first`, which is already listed. The help of the main screen also
+ * gets a section for each screen's own keys. */
 static void add_sections(struct listing *listing, enum key_group first)
 {
     for (enum key_group group = KEYS_CHANGE; group < KEYS_GROUPS; group++) {

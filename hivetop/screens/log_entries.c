@@ -1,8 +1,6 @@
-/*
- * The screen that shows the queens' Raft logs, above a list of what their entries hold. It shows the ends of
+/* The screen that shows the queens' Raft logs, above a list of what their entries hold. It shows the ends of
  * the logs, the place where they diverge, or a repair, in which a queen dropped entries that conflicted with
- * the leader's.
- */
+ * the leader's. */
 #include <inttypes.h>
 #include <sys/param.h>
 
@@ -17,9 +15,8 @@
 struct shown {
     /* The repair that is shown, counted from 1 for the newest. 0 shows the logs as they are now. */
     int back;
-    /*
-     * The time of the newest repair, and whether the logs diverge. If either changes, the screen goes there.
-     */
+    /* The time of the newest repair, and whether the logs diverge. If either changes, the screen goes
+     * there. */
     int64_t newest_us;
     bool has_divergence;
     /* The drawn logs and the first index in the list, from the layout. */
@@ -82,10 +79,8 @@ static void add_row(struct list *list, uint64_t index, uint64_t term, enum style
     cells_put(list->cells, column, row.row, row.columns - column, style, state);
 }
 
-/*
- * Adds a row for each entry that the event `drop` has removed. If room is short, the last row counts the
- * rest.
- */
+/* Adds a row for each entry that the event `drop` has removed. If room is short, the last row counts the
+ * rest. */
 static void add_dropped(struct list *list, const struct hive_event *drop)
 {
     char state[HIVE_EVENT_NODES_BYTES + 64];
@@ -101,10 +96,8 @@ static void add_dropped(struct list *list, const struct hive_event *drop)
     }
 }
 
-/*
- * Adds a row for each distinct entry that the queens have at `index`, with the names of the queens that have
- * it. Returns the number of these entries.
- */
+/* Adds a row for each distinct entry that the queens have at `index`, with the names of the queens that have
+ * it. Returns the number of these entries. */
 static int add_entries(struct list *list, const struct log_strip *strip, uint64_t index)
 {
     uint64_t terms[HIVE_QUEENS];

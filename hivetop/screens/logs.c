@@ -1,7 +1,5 @@
-/*
- * The screen that shows the logs of nodes, the messages of replicas, or the output of a task. Its state is a
- * struct pager. views/messages.c draws it, and also the panel of logs on the main screen.
- */
+/* The screen that shows the logs of nodes, the messages of replicas, or the output of a task. Its state is a
+ * struct pager. views/messages.c draws it, and also the panel of logs on the main screen. */
 #include <assert.h>
 #include <time.h>
 
@@ -16,10 +14,8 @@ static bool is_of_nodes(const struct ui *ui)
     return !ui->messages || !messages_is_output(ui->messages);
 }
 
-/*
- * Opens or closes the logs of the nodes. If the screen shows the messages of replicas or a task's output, it
- * stays open and switches to the logs.
- */
+/* Opens or closes the logs of the nodes. If the screen shows the messages of replicas or a task's output, it
+ * stays open and switches to the logs. */
 static unsigned toggle(const struct press *press)
 {
     struct ui *ui = press->ui;
@@ -59,11 +55,9 @@ static void set_pattern(struct pattern *pattern, const char *text)
     pattern_compile(pattern);
 }
 
-/*
- * Goes to a matching line, as the `find` function of struct search. The next match is the one above, since
+/* Goes to a matching line, as the `find` function of struct search. The next match is the one above, since
  * the newest line is at the bottom. Returns NULL on success, and otherwise the text that says why there is no
- * match.
- */
+ * match. */
 static const char *find_line(const struct press *press, int direction)
 {
     struct pager *pager = press->state;
@@ -91,10 +85,8 @@ static unsigned find(const struct press *press)
                         &(struct search){pager->find.source, &pager->at, sizeof pager->at, find_line, true});
 }
 
-/*
- * Handles the keys that the prompts of this screen share: Up and Down scroll the log, and Enter closes the
- * prompt.
- */
+/* Handles the keys that the prompts of this screen share: Up and Down scroll the log, and Enter closes the
+ * prompt. */
 static unsigned prompt_key(const struct press *press)
 {
     if (press->code == KEYS_UP || press->code == KEYS_DOWN)
@@ -102,10 +94,8 @@ static unsigned prompt_key(const struct press *press)
     return press->code == KEYS_ENTER ? REACTION_BACK : REACTION_NONE;
 }
 
-/*
- * Handles a key in the filter prompt, and applies the filter while it is typed. The prompt's state is the
- * previous filter, which Escape restores.
- */
+/* Handles a key in the filter prompt, and applies the filter while it is typed. The prompt's state is the
+ * previous filter, which Escape restores. */
 static unsigned type_filter(const struct press *press)
 {
     if (press->code == KEYS_EDITED || press->code == KEYS_ESCAPE) {
@@ -249,10 +239,8 @@ static unsigned refuse_in_output(const struct press *press)
     return press_reply(press, EVENT_INFO, "this is the output of one task; l shows the logs of nodes");
 }
 
-/*
- * Returns to the main screen, selects the node whose log was shown, and handles the key there, so that the
- * user sees the effect of the action.
- */
+/* Returns to the main screen, selects the node whose log was shown, and handles the key there, so that the
+ * user sees the effect of the action. */
 static unsigned act_on_node(const struct press *press)
 {
     const struct messages *messages = press->ui->messages;
@@ -264,10 +252,8 @@ static unsigned act_on_node(const struct press *press)
     return keys_press(press->ui, press->model, press->code);
 }
 
-/*
- * Handles Escape: clears the search, or else the filter, or else closes the screen. If no line is shown, the
- * filter is cleared first, as the screen's hint promises.
- */
+/* Handles Escape: clears the search, or else the filter, or else closes the screen. If no line is shown, the
+ * filter is cleared first, as the screen's hint promises. */
 static unsigned clear(const struct press *press)
 {
     struct pager *pager = press->state;

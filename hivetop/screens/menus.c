@@ -1,7 +1,6 @@
-/*
- * The menus for signals, new nodes, clusters and quitting, and the palette, which finds commands, themes and
- * nodes while the user types. Choosing a line does the same as its key, with the same questions and refusals.
- */
+/* The menus for signals, new nodes, clusters and quitting, and the palette, which finds commands, themes and
+ * nodes while the user types. Choosing a line does the same as its key, with the same questions and
+ * refusals. */
 #include <ctype.h>
 #include <sys/param.h>
 
@@ -84,10 +83,8 @@ static void draw_row(struct cells *cells, struct area area, int row, const struc
     cells_tag(cells, area.column, row, area.columns, TAG(TAG_CHOICE, at));
 }
 
-/*
- * Draws a menu in a box, with the selected line in the middle if possible. The palette keeps its size while
- * the user types.
- */
+/* Draws a menu in a box, with the selected line in the middle if possible. The palette keeps its size while
+ * the user types. */
 static void draw(const struct view *view, const void *state, struct cells *cells)
 {
     const struct menu *menu = state;
@@ -266,10 +263,8 @@ static unsigned choose_node(const struct press *press, const struct menu_line *l
     return REACTION_NONE;
 }
 
-/*
- * Inserts a line into the menu in the order of scores, after the lines with the same score. A line with a
- * negative score is ignored, and a full menu drops its worst line.
- */
+/* Inserts a line into the menu in the order of scores, after the lines with the same score. A line with a
+ * negative score is ignored, and a full menu drops its worst line. */
 static void offer(struct menu *menu, int score, const struct menu_line *line)
 {
     int at = menu->count;
@@ -345,10 +340,8 @@ static bool begins_word(const char *text, const char *at)
     return at == text || (!isalnum((unsigned char)at[-1]) && isalnum((unsigned char)*at));
 }
 
-/*
- * Returns the score of matching each letter of `pattern` at its earliest place in `text`, starting at `from`.
- * Returns -1 if a letter is not found.
- */
+/* Returns the score of matching each letter of `pattern` at its earliest place in `text`, starting at `from`.
+ * Returns -1 if a letter is not found. */
 static int score_from(const char *pattern, const char *text, const char *from)
 {
     int score = 0;

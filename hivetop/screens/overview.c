@@ -20,10 +20,8 @@ static unsigned move(const struct press *press)
     return REACTION_NONE;
 }
 
-/*
- * Moves the focus to the next panel, or to the previous one if the argument is -1. Skips panels without
- * nodes, and the events if the details cover them.
- */
+/* Moves the focus to the next panel, or to the previous one if the argument is -1. Skips panels without
+ * nodes, and the events if the details cover them. */
 static unsigned next_panel(const struct press *press)
 {
     struct ui *ui = press->ui;
@@ -105,9 +103,8 @@ static unsigned sort_by(const struct press *press, enum sort_column column, bool
     return REACTION_CONFIG;
 }
 
-/*
- * Sorts the nodes by the next column (argument 1) or the previous column (-1), or reverses their order (0).
- */
+/* Sorts the nodes by the next column (argument 1) or the previous column (-1), or reverses their order
+ * (0). */
 static unsigned sort(const struct press *press)
 {
     const struct lists *lists = &press->ui->lists;
@@ -166,11 +163,9 @@ static unsigned quit(const struct press *press)
     return ui_screen(press->ui) == &overview_screen ? menu_leave(press) : REACTION_BACK;
 }
 
-/*
- * Handles Escape by undoing the first of these that applies: another screen, a view of the past, the search,
+/* Handles Escape by undoing the first of these that applies: another screen, a view of the past, the search,
  * the focus on the events, the filter, and the marks. Each press undoes one, so that the user sees every
- * step.
- */
+ * step. */
 static unsigned go_back(const struct press *press)
 {
     struct ui *ui = press->ui;
@@ -192,10 +187,8 @@ static unsigned go_back(const struct press *press)
     return REACTION_NONE;
 }
 
-/*
- * Each macro sets a key's section in the help, whether it changes the cluster, and whether it works on every
- * screen.
- */
+/* Each macro sets a key's section in the help, whether it changes the cluster, and whether it works on every
+ * screen. */
 #define MOVE       .group = KEYS_MOVE, false, false
 #define MOVE_ALL   .group = KEYS_MOVE, false, true
 #define LOOK       .group = KEYS_LOOK, false, false
@@ -293,10 +286,8 @@ const struct shown_key overview_footer[] = {
 
 /* ---- the mouse ---- */
 
-/*
- * Handles a turn of the mouse wheel by moving the selection. Over the events, the wheel scrolls them without
- * giving them the focus.
- */
+/* Handles a turn of the mouse wheel by moving the selection. Over the events, the wheel scrolls them without
+ * giving them the focus. */
 static unsigned turn(const struct press *press, enum tag_kind tag)
 {
     struct selection *selection = &press->ui->selection;
@@ -311,10 +302,8 @@ static unsigned turn(const struct press *press, enum tag_kind tag)
     return REACTION_NONE;
 }
 
-/*
- * Selects the clicked event, or shows its causes if it is already selected. `number` counts from 1, and 0
- * only gives the focus to the events.
- */
+/* Selects the clicked event, or shows its causes if it is already selected. `number` counts from 1, and 0
+ * only gives the focus to the events. */
 static unsigned click_event(struct ui *ui, const struct model *model, size_t number)
 {
     const struct event *list[EVENT_CAPACITY];

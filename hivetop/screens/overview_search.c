@@ -30,10 +30,8 @@ static void list_searched(const struct ui *ui, const struct model *model, struct
         searched->at++;
 }
 
-/*
- * Selects the nearest match in the focused list that is at least `first` rows from the selection, searching
- * down (`direction` 1) or up (-1) and wrapping around. Returns false if nothing matches.
- */
+/* Selects the nearest match in the focused list that is at least `first` rows from the selection, searching
+ * down (`direction` 1) or up (-1) and wrapping around. Returns false if nothing matches. */
 static bool jump(struct ui *ui, const struct model *model, int direction, size_t first)
 {
     struct searched searched;
@@ -55,11 +53,9 @@ static bool jump(struct ui *ui, const struct model *model, int direction, size_t
     return is_found;
 }
 
-/*
- * Selects the first match of a new search text. The exact name of a node selects that node. Otherwise, the
+/* Selects the first match of a new search text. The exact name of a node selects that node. Otherwise, the
  * focused list is searched, and then the other one of the nodes and the events. Returns false if nothing
- * matches.
- */
+ * matches. */
 static bool find_first(struct ui *ui, const struct model *model)
 {
     enum ui_panel panel = ui->selection.panel;

@@ -1,7 +1,5 @@
-/*
- * A picture is a screen that shows only the queens. This file has what all pictures share, and the picture of
- * the last election or write, with its replay.
- */
+/* A picture is a screen that shows only the queens. This file has what all pictures share, and the picture of
+ * the last election or write, with its replay. */
 #include "screens/screens.h"
 #include "ui/election_player.h"
 #include "views/election.h"

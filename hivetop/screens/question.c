@@ -1,7 +1,5 @@
-/*
- * The dialog that asks for confirmation before an action. Enter means no, unless yes is selected. If the
- * action would leave the cluster without a majority, the user must type the name of the node instead.
- */
+/* The dialog that asks for confirmation before an action. Enter means no, unless yes is selected. If the
+ * action would leave the cluster without a majority, the user must type the name of the node instead. */
 #include <sys/param.h>
 
 #include "screens/screens.h"
@@ -18,10 +16,8 @@ static bool must_type_name(const struct model *model, const struct action *actio
     return action->kind != ACTION_RESTART && quorum_is_lost_by(model, action);
 }
 
-/*
- * Returns the leader if the action cuts it off and the system can show the steps of a write. Returns NULL
- * otherwise.
- */
+/* Returns the leader if the action cuts it off and the system can show the steps of a write. Returns NULL
+ * otherwise. */
 static const struct node *find_isolated_leader(const struct model *model, const struct action *action)
 {
     struct summary summary;
@@ -31,14 +27,12 @@ static const struct node *find_isolated_leader(const struct model *model, const 
     return is_isolated && hive_system_has(model_system(model), SYSTEM_EVENTS) ? summary.leader : NULL;
 }
 
-/*
- * Returns true if the action's node still exists and still has the process that the action names. Otherwise,
+/* Returns true if the action's node still exists and still has the process that the action names. Otherwise,
  * says so in the status line. The restart of a node that is not running is always allowed, and its process is
  * cleared from the action.
  *
  * The launcher checks the process, too. This check reports the reason, and covers nodes that were not running
- * when the dialog was opened.
- */
+ * when the dialog was opened. */
 static bool is_still_meant(struct ui *ui, const struct model *model, struct action *action)
 {
     const struct node *node = model_node_named(model, action->node);
@@ -97,10 +91,8 @@ static unsigned cancel(const struct press *press)
     return REACTION_BACK;
 }
 
-/*
- * Handles a key while the user types the node's name to confirm. After a wrong name, the dialog stays open,
- * since the main screen would otherwise take the letters of the next attempt as commands.
- */
+/* Handles a key while the user types the node's name to confirm. After a wrong name, the dialog stays open,
+ * since the main screen would otherwise take the letters of the next attempt as commands. */
 static unsigned name_key(const struct press *press)
 {
     const char *name = press->ui->request.action.node;
@@ -115,10 +107,8 @@ static unsigned name_key(const struct press *press)
     return press->code == KEYS_ENTER || press->code == KEYS_ESCAPE ? cancel(press) : REACTION_NONE;
 }
 
-/*
- * Handles a key in the dialog that asks for yes or no. If the leader is being cut off, E means yes, followed
- * by a write to that leader.
- */
+/* Handles a key in the dialog that asks for yes or no. If the leader is being cut off, E means yes, followed
+ * by a write to that leader. */
 static unsigned choice_key(const struct press *press)
 {
     struct question *question = press->state;
@@ -164,10 +154,8 @@ static int count_left(const struct view *view)
     return left;
 }
 
-/*
- * Writes a warning about the requested action to `text`, such as the loss of the majority or of the leader.
- * The text is empty if there is nothing to warn of.
- */
+/* Writes a warning about the requested action to `text`, such as the loss of the majority or of the leader.
+ * The text is empty if there is nothing to warn of. */
 static void warn(const struct view *view, char *text, size_t bytes)
 {
     const struct action *action = &view->ui->request.action;
@@ -222,10 +210,8 @@ void question_draw_typed(const struct view *view, struct cells *cells, struct ar
     cells->cursor_row = line.row;
 }
 
-/*
- * Draws the question in the last one or two rows, for a screen that is too small for the box. The keys to
- * press are always shown.
- */
+/* Draws the question in the last one or two rows, for a screen that is too small for the box. The keys to
+ * press are always shown. */
 static void draw_line(const struct view *view, const struct question *question, struct cells *cells,
                       const char *text)
 {

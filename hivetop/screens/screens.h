@@ -1,8 +1,6 @@
-/*
- * Declares the screens, and the key handlers that are listed in the table of another file. ui/screen.h
+/* Declares the screens, and the key handlers that are listed in the table of another file. ui/screen.h
  * explains what a screen is. Each handler returns the REACTION_ flags of ui/ui.h. The screens do no input or
- * output, except to save a log, and are for one thread.
- */
+ * output, except to save a log, and are for one thread. */
 #ifndef SCREENS_SCREENS_H
 #define SCREENS_SCREENS_H
 
@@ -28,10 +26,8 @@ extern const struct screen details_screen, events_screen, election_screen, raft_
 
 /* ---- overview.c, and the screens that are based on it ---- */
 
-/*
- * NOW is a footer key that is shown only in the present. TIME_FOOTER has the keys for the past and for
- * recordings.
- */
+/* NOW is a footer key that is shown only in the present. TIME_FOOTER has the keys for the past and for
+ * recordings. */
 /* clang-format off */
 #define NOW(code) {code, .is_shown = ui_is_now}
 #define TIME_FOOTER                                                                                          \
@@ -61,15 +57,11 @@ unsigned overview_find(const struct press *press);
 
 extern const struct key picture_keys[];
 extern const struct shown_key picture_footer[];
-/*
- * Opens a picture in the place of any other, or closes it if it is the current screen. If a drone was
- * selected, a queen is selected while the picture is open.
- */
+/* Opens a picture in the place of any other, or closes it if it is the current screen. If a drone was
+ * selected, a queen is selected while the picture is open. */
 unsigned picture_toggle(const struct press *press, const struct screen *picture);
-/*
- * Selects the drone again that was selected before the picture was opened, unless the user has chosen a
- * queen.
- */
+/* Selects the drone again that was selected before the picture was opened, unless the user has chosen a
+ * queen. */
 void picture_close(struct ui *ui);
 
 /* ---- search.c ---- */
@@ -81,10 +73,8 @@ struct search {
     /* The screen's position, which `find` changes and Escape restores. */
     void *position;
     size_t position_bytes;
-    /*
-     * Goes to the next match (1), the previous match (-1) or, after a change of the text, the nearest match
-     * (0). An empty text matches nothing. Returns NULL on success, or a message such as "not found".
-     */
+    /* Goes to the next match (1), the previous match (-1) or, after a change of the text, the nearest match
+     * (0). An empty text matches nothing. Returns NULL on success, or a message such as "not found". */
     const char *(*find)(const struct press *press, int direction);
     /* True if the text is a pattern as in logs/pattern.h. */
     bool has_patterns;
@@ -97,30 +87,24 @@ unsigned search_press(const struct press *press, const struct search *search);
 
 extern const struct screen task_details_screen;
 extern const struct shown_key tasks_footer[];
-/*
- * Draws the heading of a screen of tasks: the title, and a warning if the list is stale or cannot be fetched.
- * `more` is appended to the title if there is room.
- */
+/* Draws the heading of a screen of tasks: the title, and a warning if the list is stale or cannot be fetched.
+ * `more` is appended to the title if there is room. */
 void tasks_draw_heading(const struct view *view, struct cells *cells, const char *title, const char *more);
-/*
- * Opens the prompts for putting a key (argument KEY_PUT), or asks whether to delete the current key
- * (KEY_DELETE).
- */
+/* Opens the prompts for putting a key (argument KEY_PUT), or asks whether to delete the current key
+ * (KEY_DELETE). */
 unsigned store_begin_write(const struct press *press);
 
 /* ---- actions.c ---- */
 
 /* Asks whether to apply the argument, an enum action_kind, to the marked nodes or else the selected node. */
 unsigned actions_ask(const struct press *press);
-/*
- * Asks whether to pause the marked nodes or else the selected node. If any of them is paused, resumes them.
- */
+/* Asks whether to pause the marked nodes or else the selected node. If any of them is paused, resumes
+ * them. */
 unsigned actions_ask_pause(const struct press *press);
 /* Asks whether to transfer the leadership to the selected queen. */
 unsigned actions_ask_transfer(const struct press *press);
-/*
- * Asks whether to drain the marked drones or else the selected drone, or to undrain them if all are draining.
- */
+/* Asks whether to drain the marked drones or else the selected drone, or to undrain them if all are
+ * draining. */
 unsigned actions_ask_drain(const struct press *press);
 /* Asks whether to restart a service whose instances are crowded on few drones, in order to spread them. */
 unsigned actions_ask_spread(const struct press *press);
@@ -135,37 +119,28 @@ unsigned actions_toggle_slow(const struct press *press);
 /* Switches the generated load to its next level: from off to light, to heavy, and to off again. */
 unsigned actions_next_load(const struct press *press);
 
-/*
- * Returns true if an action of this kind is possible on the node's process. Otherwise, the status line says
- * why not. `node` may be NULL.
- */
+/* Returns true if an action of this kind is possible on the node's process. Otherwise, the status line says
+ * why not. `node` may be NULL. */
 bool actions_is_possible(const struct press *press, const struct node *node, enum action_kind kind);
 
-/*
- * Asks whether to apply an action to the marked nodes or, if none is marked, to `node`. An action that only
- * starts or resumes nodes is requested without a question.
- */
+/* Asks whether to apply an action to the marked nodes or, if none is marked, to `node`. An action that only
+ * starts or resumes nodes is requested without a question. */
 unsigned actions_ask_about(const struct press *press, const struct node *node, enum action_kind kind);
 
 /* ---- question.c ---- */
 
 /* Opens the dialog that asks whether to carry out `ui->request.action`. */
 unsigned question_ask(const struct press *press);
-/*
- * Returns REACTION_ACT, which carries out `ui->request.action`, if that action is still possible. Otherwise,
- * says why not in the status line and returns REACTION_NONE.
- */
+/* Returns REACTION_ACT, which carries out `ui->request.action`, if that action is still possible. Otherwise,
+ * says why not in the status line and returns REACTION_NONE. */
 unsigned question_confirm(const struct press *press);
 
-/*
- * Returns the actions that REACTION_ACT carries out, and stores their number in `*count`. These are the parts
- * of the requested action if it is on several nodes, and otherwise the action itself.
- */
+/* Returns the actions that REACTION_ACT carries out, and stores their number in `*count`. These are the parts
+ * of the requested action if it is on several nodes, and otherwise the action itself. */
 struct action *question_actions(struct ui *ui, size_t *count);
 
-/*
- * Draws `text`, which ends with what the user is typing, as a line of a dialog, and places the cursor in it.
- */
+/* Draws `text`, which ends with what the user is typing, as a line of a dialog, and places the cursor in
+ * it. */
 void question_draw_typed(const struct view *view, struct cells *cells, struct area line, const char *text);
 
 /* ---- prompts.c ---- */
@@ -189,17 +164,15 @@ unsigned menu_add(const struct press *press);
 unsigned menu_palette(const struct press *press);
 /* Quits the dashboard. If the dashboard has its own cluster, first asks whether to stop that, too. */
 unsigned menu_leave(const struct press *press);
-/*
- * Opens the menu in which the user chooses the cluster to watch among `names`, or says that none is running.
- */
+/* Opens the menu in which the user chooses the cluster to watch among `names`, or says that none is
+ * running. */
 void menu_offer_clusters(struct ui *ui, const struct model *model, char (*names)[HIVE_NAME_BYTES],
                          size_t count);
 
-/*
- * Returns a score for how well `text` matches `pattern`, or -1 if it does not match. The text must contain
+/* Returns a score for how well `text` matches `pattern`, or -1 if it does not match. The text must contain
  * all letters of the pattern in their order; case and the pattern's spaces are ignored. Consecutive letters
- * and letters at the beginning of words score higher. An empty pattern matches every text with the score 0.
- */
+ * and letters at the beginning of words score higher. An empty pattern matches every text with the score
+ * 0. */
 int fuzzy_score(const char *pattern, const char *text);
 
 /* ---- help.c ---- */
@@ -213,11 +186,9 @@ struct help_line {
     bool is_heading;
 };
 
-/*
- * Fills `lines` with the help for the current screen, and returns their number. Unless `find` is empty, only
+/* Fills `lines` with the help for the current screen, and returns their number. Unless `find` is empty, only
  * lines that contain it are kept. The help of the main screen has the legend and all keys. The help of
- * another screen has only the keys that work there.
- */
+ * another screen has only the keys that work there. */
 int help_lines(const struct ui *ui, const struct model *model, const char *find,
                struct help_line lines[HELP_LINES]);
 

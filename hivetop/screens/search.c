@@ -1,7 +1,5 @@
-/*
- * The incremental search that all screens share: / opens the prompt, and n and N go to the next and the
- * previous match. After each typed character, the search starts again from the original position.
- */
+/* The incremental search that all screens share: / opens the prompt, and n and N go to the next and the
+ * previous match. After each typed character, the search starts again from the original position. */
 #include "hive/memory.h"
 #include "screens/screens.h"
 
@@ -11,9 +9,8 @@ struct prompt {
     struct search search;
     /* The state of the screen that is searched. */
     void *state;
-    /*
-     * The search text and a copy of the position from before the prompt was opened. The prompt owns the copy.
-     */
+    /* The search text and a copy of the position from before the prompt was opened. The prompt owns the
+     * copy. */
     char last_text[UI_FIND_BYTES];
     void *start;
     /* The message of the last search if it has found nothing, or NULL. */

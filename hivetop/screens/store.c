@@ -1,7 +1,5 @@
-/*
- * The screen that lists the keys of the store, or shows one key as each queen has it, above its value. The
- * key handlers come first, and then the drawing. ui/store.h fetches the data.
- */
+/* The screen that lists the keys of the store, or shows one key as each queen has it, above its value. The
+ * key handlers come first, and then the drawing. ui/store.h fetches the data. */
 #include "ui/store.h"
 
 #include <inttypes.h>
@@ -18,10 +16,8 @@ struct page {
     /* The format of the value, and whether the user has chosen it. */
     enum value_form form;
     bool is_form_chosen;
-    /*
-     * The wrapped rows of the value, which the page owns. They were made for the browser's `serial` and a
-     * width of `columns`. The screen shows `height` of them, from `first_row` on.
-     */
+    /* The wrapped rows of the value, which the page owns. They were made for the browser's `serial` and a
+     * width of `columns`. The screen shows `height` of them, from `first_row` on. */
     struct hive_buffer rows;
     unsigned serial;
     int columns, row_count, first_row, height;
@@ -89,10 +85,8 @@ static void change_prefix(struct store *store, const char *text, size_t bytes)
         window_jump(window, &selected->key);
 }
 
-/*
- * Returns the length of the key's folder, which ends with the key's first slash after the prefix. Returns 0
- * if there is no such slash, or if `entry` is NULL.
- */
+/* Returns the length of the key's folder, which ends with the key's first slash after the prefix. Returns 0
+ * if there is no such slash, or if `entry` is NULL. */
 static size_t group_bytes(const struct store *store, const struct key_entry *entry)
 {
     size_t from = store->prefix[0] ? strlen(store->prefix) : 1;
@@ -155,10 +149,8 @@ static void choose_copy(struct browser *browser, size_t index)
         memcpy(browser->chosen, browser->copies[index % browser->copy_count].address, sizeof browser->chosen);
 }
 
-/*
- * Handles Tab. In the list, skips the rest of the selected key's folder. In an open value, shows the next
- * queen's copy, or the previous one for Shift-Tab.
- */
+/* Handles Tab. In the list, skips the rest of the selected key's folder. In an open value, shows the next
+ * queen's copy, or the previous one for Shift-Tab. */
 static unsigned skip(const struct press *press)
 {
     struct browser *browser = &press->ui->store->browser;
@@ -201,10 +193,8 @@ static unsigned copy_key(const struct press *press)
     return REACTION_COPY;
 }
 
-/*
- * Handles Escape and q: closes the open value, or else the screen. Escape clears a prefix before it closes
- * the screen.
- */
+/* Handles Escape and q: closes the open value, or else the screen. Escape clears a prefix before it closes
+ * the screen. */
 static unsigned clear(const struct press *press)
 {
     if (is_value_open(press->ui))
@@ -303,10 +293,8 @@ static uint64_t index_of(const struct browser_copy *copy)
     return copy->found.count ? copy->found.items->index : 0;
 }
 
-/*
- * Returns true if a queen's copy of the key is older than that of the source queen, or if the source no
- * longer has the key. A copy with a higher index is not stale; it was only read a moment later.
- */
+/* Returns true if a queen's copy of the key is older than that of the source queen, or if the source no
+ * longer has the key. A copy with a higher index is not stale; it was only read a moment later. */
 static bool is_stale(const struct browser *browser, const struct browser_copy *copy)
 {
     const struct browser_copy *source = browser_copy(browser, browser->source);
@@ -351,9 +339,8 @@ static void fill_row(const struct view *view, size_t index, int name_columns, st
         fill_key(view, index, name_columns, row);
 }
 
-/*
- * Widens the columns to fit the rows [first, end). The names get only the room that the other columns leave.
- */
+/* Widens the columns to fit the rows [first, end). The names get only the room that the other columns
+ * leave. */
 static void measure(const struct view *view, size_t first, size_t end, struct column *columns)
 {
     struct row row;

@@ -6,9 +6,8 @@
 
 #define QUESTION_COLUMNS 56 /* the greatest width of a key in a question */
 
-/*
- * Returns the entry that the screen shows for `key`, or NULL if the key is not on the screen or was deleted.
- */
+/* Returns the entry that the screen shows for `key`, or NULL if the key is not on the screen or was
+ * deleted. */
 static const struct key_entry *find_entry(const struct browser *browser, const struct hive_buffer *key)
 {
     const struct browser_copy *copy = browser_copy(browser, browser->source);
@@ -31,11 +30,9 @@ static unsigned confirm(const struct press *press, enum action_kind kind)
     return question_ask(press);
 }
 
-/*
- * Makes `typed` the key of the pending put, and writes the key's current value to `value` as the default for
+/* Makes `typed` the key of the pending put, and writes the key's current value to `value` as the default for
  * the next prompt. A key that the user has not edited keeps its bytes that cannot be typed. The value is
- * offered only if all of it is known and can be typed.
- */
+ * offered only if all of it is known and can be typed. */
 static void take_typed_key(struct store *store, char *typed, char value[UI_INPUT_BYTES])
 {
     struct hive_buffer *key = &store->write.key;
@@ -60,9 +57,8 @@ static unsigned type_put(const struct press *press);
 static const struct screen key_prompt = {SCREEN_PROMPT, "put the key: ", PUT};
 static const struct screen value_prompt = {SCREEN_PROMPT, "with the value: ", PUT};
 
-/*
- * Handles a key in the two prompts of a put. Enter leads from the key to the value, and then to the question.
- */
+/* Handles a key in the two prompts of a put. Enter leads from the key to the value, and then to the
+ * question. */
 static unsigned type_put(const struct press *press)
 {
     struct ui *ui = press->ui;

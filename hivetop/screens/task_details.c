@@ -9,10 +9,8 @@
 #define LABEL_COLUMNS 10
 
 struct details {
-    /*
-     * The first line that is shown; and, from the layout, the highest value of `first` and the number of
-     * rows.
-     */
+    /* The first line that is shown; and, from the layout, the highest value of `first` and the number of
+     * rows. */
     int first, first_max, rows;
 };
 
@@ -22,10 +20,8 @@ static enum style event_style(const struct task_event *event)
     return state == TASK_FAILED ? STYLE_BAD : state == TASK_LOST ? STYLE_WARNING : STYLE_NORMAL;
 }
 
-/*
- * A page of labelled lines. `line` is the next line to draw, and the lines before `first` are above the
- * screen.
- */
+/* A page of labelled lines. `line` is the next line to draw, and the lines before `first` are above the
+ * screen. */
 struct page {
     struct cells *cells;
     struct area area;
@@ -152,10 +148,8 @@ static int draw_task(const struct tasks *tasks, const struct task *task, struct 
     return page->line;
 }
 
-/*
- * Returns the selected task, with its whole text if that has been received. Returns NULL if no task is
- * selected.
- */
+/* Returns the selected task, with its whole text if that has been received. Returns NULL if no task is
+ * selected. */
 static const struct task *find_task(const struct tasks *tasks)
 {
     const struct task *task = tasks_find_selected(tasks);

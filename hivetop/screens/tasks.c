@@ -1,7 +1,5 @@
-/*
- * The screen with the list of tasks: first its key handlers, then its table. ui/task_poller.h fetches the
- * tasks.
- */
+/* The screen with the list of tasks: first its key handlers, then its table. ui/task_poller.h fetches the
+ * tasks. */
 #include <sys/param.h>
 
 #include "base/parse.h"
@@ -39,9 +37,8 @@ static unsigned toggle(const struct press *press)
         output_open(ui->output, "", "");
     ui_close(ui, &task_details_screen);
     tasks_update(ui->tasks);
-    /*
-     * If the alert on the main screen is about a task, select that task, which may be far down in the list.
-     */
+    /* If the alert on the main screen is about a task, select that task, which may be far down in the
+     * list. */
     if (ui_shows(ui, SHOWS_OVERVIEW) && !ui->tasks->selected && ui->unfinished &&
         has_task_problem(press->model))
         tasks_go_to_troubled(ui->tasks, ui->unfinished);
@@ -51,10 +48,8 @@ static unsigned toggle(const struct press *press)
 
 /* ---- search ---- */
 
-/*
- * Selects a task that contains the search text, as the `find` function of struct search. The search wraps
- * around at the ends of the list. Returns NULL on success, and "not found" otherwise.
- */
+/* Selects a task that contains the search text, as the `find` function of struct search. The search wraps
+ * around at the ends of the list. Returns NULL on success, and "not found" otherwise. */
 static const char *find_task(const struct press *press, int direction)
 {
     const struct list *list = press->state;
@@ -127,10 +122,8 @@ static unsigned type_replicas(const struct press *press)
     return REACTION_BACK;
 }
 
-/*
- * Asks whether to roll back the selected service, or prompts for its new number of instances, as the argument
- * says. If an instance is selected, the action applies to its service.
- */
+/* Asks whether to roll back the selected service, or prompts for its new number of instances, as the argument
+ * says. If an instance is selected, the action applies to its service. */
 static unsigned ask_service(const struct press *press)
 {
     static const struct screen prompt = {
@@ -299,10 +292,8 @@ static const struct column columns[FIELDS + 1] = {
     [TEXT] = {"TEXT", 20, 4096, 0, false, SORT_COUNT, NULL},
 };
 
-/*
- * Returns the time from the task's assignment to its end, or to `unix_ms` if it has not ended. Returns -1 if
- * the task has not been assigned.
- */
+/* Returns the time from the task's assignment to its end, or to `unix_ms` if it has not ended. Returns -1 if
+ * the task has not been assigned. */
 static int64_t took_ms(const struct task *task, int64_t unix_ms)
 {
     if (!task->assigned_ms)
@@ -311,10 +302,8 @@ static int64_t took_ms(const struct task *task, int64_t unix_ms)
     return end_ms > task->assigned_ms ? end_ms - task->assigned_ms : 0;
 }
 
-/*
- * Returns the word for the task's STATE column. A service that is not steady shows its phase. If `has_sign`
- * is true, a warning sign follows, so the word has at most seven letters.
- */
+/* Returns the word for the task's STATE column. A service that is not steady shows its phase. If `has_sign`
+ * is true, a warning sign follows, so the word has at most seven letters. */
 static const char *state_word(const struct task *task, bool has_sign)
 {
     if (task->state == TASK_SCHEDULED && has_sign)
@@ -371,10 +360,8 @@ static void format_field(const struct tasks *tasks, const struct task *task, int
     snprintf(text, bytes, "%s", word);
 }
 
-/*
- * Draws how many of a service's instances are ready or, during a rollout, how many are new, with a bar. This
- * takes the place of the columns for the result and the drone, which a service does not have.
- */
+/* Draws how many of a service's instances are ready or, during a rollout, how many are new, with a bar. This
+ * takes the place of the columns for the result and the drone, which a service does not have. */
 static void draw_progress(const struct task *service, struct cells *cells, int column, int row, int width)
 {
     char text[2 * FORMAT_BYTES];
@@ -417,10 +404,8 @@ static void draw_row(const struct tasks *tasks, const struct task *task, const c
         cells_mark(cells, area.column, area.row, area.columns);
 }
 
-/*
- * Returns the width of the longest drone name in the list, within the limits of its column. On a screen of 80
- * columns, the text needs every column that the names do not.
- */
+/* Returns the width of the longest drone name in the list, within the limits of its column. On a screen of 80
+ * columns, the text needs every column that the names do not. */
 static int longest_drone(const struct tasks *tasks)
 {
     int longest = columns[DRONE].min;

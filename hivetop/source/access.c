@@ -1,7 +1,5 @@
-/*
- * The environment variables of another system's client may be set while the user watches Hive. So they cause
- * no error and no prompt, unless it is clear that the cluster runs that other system.
- */
+/* The environment variables of another system's client may be set while the user watches Hive. So they cause
+ * no error and no prompt, unless it is clear that the cluster runs that other system. */
 #include "source/access.h"
 
 #include <errno.h>
@@ -34,10 +32,8 @@ void access_trust(struct access *access, const char *address)
     snprintf(given->named[given->named_count++], sizeof *given->named, "%s", address);
 }
 
-/*
- * Adds the addresses in `urls` to the trusted ones, and decides whether TLS is used. The scheme of a URL
- * decides that. Without a scheme, any TLS setting turns TLS on. Returns 0, or -EINVAL and a message.
- */
+/* Adds the addresses in `urls` to the trusted ones, and decides whether TLS is used. The scheme of a URL
+ * decides that. Without a scheme, any TLS setting turns TLS on. Returns 0, or -EINVAL and a message. */
 static int read_urls(struct access *access, const struct hive_strings *urls, struct hive_error *error)
 {
     struct hive_credentials *given = &access->given;
@@ -68,10 +64,8 @@ static int check_files(const struct hive_tls_files *files, struct hive_error *er
     return 0;
 }
 
-/*
- * Sets the user and the password from the options or the variables. The password may follow the user after a
- * colon. If it is missing and the cluster is known not to be Hive, asks for it on the terminal.
- */
+/* Sets the user and the password from the options or the variables. The password may follow the user after a
+ * colon. If it is missing and the cluster is known not to be Hive, asks for it on the terminal. */
 static int read_user(struct access *access, const struct access_options *options, struct hive_error *error)
 {
     const char *password = choose(options->password, "PASSWORD");
@@ -110,10 +104,8 @@ int access_read(struct access *access, const struct access_options *options, con
     return result ? result : read_user(access, options, error);
 }
 
-/*
- * Replaces `*option` by a copy, which the caller frees, and erases the original from `from` to its end.
- * Returns the copy. `from` points into `*option`; if it is NULL, nothing is erased.
- */
+/* Replaces `*option` by a copy, which the caller frees, and erases the original from `from` to its end.
+ * Returns the copy. `from` points into `*option`; if it is NULL, nothing is erased. */
 static char *hide(const char **option, const char *from)
 {
     char *copy = hive_strdup(*option);

@@ -1,7 +1,5 @@
-/*
- * The faults become a part of the member's health, so they are shown and recorded like those that a queen
- * reports.
- */
+/* The faults become a part of the member's health, so they are shown and recorded like those that a queen
+ * reports. */
 #include "source/relayed_links.h"
 
 #include "hive/file.h"

@@ -4,10 +4,8 @@
 
 #include "hive/api.h"
 
-/*
- * Adds the faults on the links of the member `name` to its health. `path` is the launcher's
- * CONTROL_LINKS_FILE. Does nothing if that file cannot be read.
- */
+/* Adds the faults on the links of the member `name` to its health. `path` is the launcher's
+ * CONTROL_LINKS_FILE. Does nothing if that file cannot be read. */
 void relayed_links_add(const char *path, const char *name, struct hive_health *health);
 
 #endif

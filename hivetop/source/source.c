@@ -43,10 +43,8 @@ static void take_logs(struct source *source, const struct hive_cluster_file *clu
 #define LAST_LINE_BYTES 1024
 #define REASON_BYTES    40 /* the texts of system errors are shorter */
 
-/*
- * Writes the reason in the last line of the log at `path` to `text`. That is a short ending such as "No space
- * left on device", or else the beginning of the message. The text is empty if the log cannot be read.
- */
+/* Writes the reason in the last line of the log at `path` to `text`. That is a short ending such as "No space
+ * left on device", or else the beginning of the message. The text is empty if the log cannot be read. */
 static void read_last_message(const char *path, char *text, size_t bytes)
 {
     char *tail = hive_log_read_tail(path, 0, 1, LAST_LINE_BYTES);
@@ -76,10 +74,8 @@ static bool is_disk_full(const struct source *source)
            disk.f_bavail * disk.f_frsize < DISK_LEAST_BYTES;
 }
 
-/*
- * Records in the model why each node that has exited with an error has died. The reason comes from the end of
- * the node's log, unless the disk is full, in which case the node could not write it.
- */
+/* Records in the model why each node that has exited with an error has died. The reason comes from the end of
+ * the node's log, unless the disk is full, in which case the node could not write it. */
 static void take_last_messages(const struct source *source, const struct hive_cluster_file *cluster_file,
                                struct model *model)
 {
@@ -101,10 +97,8 @@ static void take_last_messages(const struct source *source, const struct hive_cl
     }
 }
 
-/*
- * Takes the cluster's token if `source` has none yet, and sets `is_replaced` if the token has changed. A
- * token that cannot be read is no error, since only tasks, events and the hashes of logs need it.
- */
+/* Takes the cluster's token if `source` has none yet, and sets `is_replaced` if the token has changed. A
+ * token that cannot be read is no error, since only tasks, events and the hashes of logs need it. */
 static void take_token(struct source *source, const struct hive_cluster_file *cluster_file)
 {
     char token[HIVE_TOKEN_BYTES];
@@ -160,10 +154,8 @@ out:
     return result;
 }
 
-/*
- * Returns true if the first of `addresses` is a node of the cluster that HIVE_CLUSTER names, as it is after
- * 'launcher env'.
- */
+/* Returns true if the first of `addresses` is a node of the cluster that HIVE_CLUSTER names, as it is after
+ * 'launcher env'. */
 static bool is_of_named_cluster(const char *addresses)
 {
     struct hive_cluster_file cluster_file = {0};
@@ -178,10 +170,8 @@ static bool is_of_named_cluster(const char *addresses)
     return is_found;
 }
 
-/*
- * Finds a Hive cluster and adds its nodes to the model: from the launcher's state file if there is one to
- * use, and otherwise from the addresses that hive_target_find returns.
- */
+/* Finds a Hive cluster and adds its nodes to the model: from the launcher's state file if there is one to
+ * use, and otherwise from the addresses that hive_target_find returns. */
 static int open_hive(struct source *source, const struct hive_strings *connect, const char *cluster,
                      struct model *model, struct hive_error *error)
 {
@@ -204,10 +194,8 @@ static int open_hive(struct source *source, const struct hive_strings *connect, 
     return 0;
 }
 
-/*
- * Fills `access` for the addresses in the ENDPOINTS variable of another system's client. Returns 0, or
- * -EINVAL and a message.
- */
+/* Fills `access` for the addresses in the ENDPOINTS variable of another system's client. Returns 0, or
+ * -EINVAL and a message. */
 static int read_endpoints(struct access *access, const struct access_options *options,
                           struct hive_error *error)
 {
@@ -221,10 +209,8 @@ static int read_endpoints(struct access *access, const struct access_options *op
     return result;
 }
 
-/*
- * Reads the credentials for the addresses in `connect`, and opens them as a Hive cluster unless they belong
- * to another system. In that case, `source->access.is_foreign` is set.
- */
+/* Reads the credentials for the addresses in `connect`, and opens them as a Hive cluster unless they belong
+ * to another system. In that case, `source->access.is_foreign` is set. */
 static int open_addresses(struct source *source, const struct hive_strings *connect, const char *cluster,
                           const struct access_options *options, struct model *model, struct hive_error *error)
 {
@@ -279,10 +265,8 @@ static bool has_changed(const struct source *source, const struct stat *now)
            now->st_mtim.tv_nsec != source->last.st_mtim.tv_nsec;
 }
 
-/*
- * Updates the model from the cluster state file if that file has changed. Does nothing if the file cannot be
- * read, because the cluster has ended or the file is being replaced.
- */
+/* Updates the model from the cluster state file if that file has changed. Does nothing if the file cannot be
+ * read, because the cluster has ended or the file is being replaced. */
 static void read_again(struct source *source, struct model *model)
 {
     struct stat now;

@@ -1,6 +1,5 @@
-/*
- * Provides the list of nodes, either from a cluster of the launcher or from addresses. It is for one thread.
- */
+/* Provides the list of nodes, either from a cluster of the launcher or from addresses. It is for one
+ * thread. */
 #ifndef SOURCE_SOURCE_H
 #define SOURCE_SOURCE_H
 
@@ -16,9 +15,8 @@ struct source {
     char cluster[HIVE_NAME_BYTES];
     /* The path of the cluster state file. This struct owns it. */
     char *cluster_file_path;
-    /*
-     * The paths of the launcher's other files, which this struct owns. They are NULL if there is no launcher.
-     */
+    /* The paths of the launcher's other files, which this struct owns. They are NULL if there is no
+     * launcher. */
     char *control_socket, *highlight_path, *load_path, *links_path;
     /* True if the launcher applies the faults on links, instead of the nodes. */
     bool has_relay;
@@ -43,11 +41,9 @@ struct source {
     size_t log_count;
 };
 
-/*
- * Finds the cluster and adds its nodes to the model. `connect` may be empty, and `cluster` may be NULL.
+/* Finds the cluster and adds its nodes to the model. `connect` may be empty, and `cluster` may be NULL.
  * Returns 0, or a negative errno such as -ENOENT and a message that says what to do. Call source_finish in
- * both cases.
- */
+ * both cases. */
 int source_open(struct source *source, const struct hive_strings *connect, const char *cluster,
                 const struct access_options *options, struct model *model, struct hive_error *error);
 void source_finish(struct source *source);
@@ -55,10 +51,8 @@ void source_finish(struct source *source);
 /* Returns the path of the log file of the node with this name, or NULL if it is not known. */
 const char *source_log_path(const struct source *source, const char *node);
 
-/*
- * Returns the path of the file with the messages that the named node has sent. Returns NULL if the node is
- * not known, or its system lacks SYSTEM_MESSAGE_LOG.
- */
+/* Returns the path of the file with the messages that the named node has sent. Returns NULL if the node is
+ * not known, or its system lacks SYSTEM_MESSAGE_LOG. */
 const char *source_network_path(const struct source *source, const char *node);
 
 /* Returns the reason why hivetop cannot kill, pause or restart nodes now, or NULL if it can. */

@@ -1,7 +1,5 @@
-/*
- * A value is fetched only when its index has changed. After a slow or large round of requests, the next round
- * waits longer, so that browsing does not burden the cluster.
- */
+/* A value is fetched only when its index has changed. After a slow or large round of requests, the next round
+ * waits longer, so that browsing does not burden the cluster. */
 #include "store/browser.h"
 
 #include <stdio.h>
@@ -62,10 +60,8 @@ static void end_round(struct browser *browser, struct browser_poll *poll)
     browser->has_news = true;
 }
 
-/*
- * Returns true if the poll's call has succeeded; the caller then finishes the call. If the call has failed,
- * records the problem, finishes the call and ends the round.
- */
+/* Returns true if the poll's call has succeeded; the caller then finishes the call. If the call has failed,
+ * records the problem, finishes the call and ends the round. */
 static bool has_answer(struct browser *browser, struct browser_poll *poll)
 {
     if (!poll->call.is_done)
@@ -82,10 +78,8 @@ static bool has_answer(struct browser *browser, struct browser_poll *poll)
 
 /* ---- the list ---- */
 
-/*
- * Chooses the queen from which keys are read: the leader, or else the running queen that has applied the
- * most.
- */
+/* Chooses the queen from which keys are read: the leader, or else the running queen that has applied the
+ * most. */
 static void choose_source(struct browser *browser)
 {
     struct summary summary;
@@ -178,10 +172,8 @@ static void take_copy(struct browser *browser, struct browser_copy *copy)
     key_call_finish(&copy->poll.call);
 }
 
-/*
- * Polls one queen for the open key: takes its answer, and then requests the key's index or, if needed, its
- * value.
- */
+/* Polls one queen for the open key: takes its answer, and then requests the key's index or, if needed, its
+ * value. */
 static void turn_copy(struct browser *browser, struct browser_copy *copy, const struct node *node)
 {
     struct browser_poll *poll = &copy->poll;

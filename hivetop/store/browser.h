@@ -1,7 +1,5 @@
-/*
- * Polls the queens to keep the window of keys, or each queen's copy of the open key, up to date. None of this
- * is in the model, so recordings do not contain it. The functions never block, and are for one thread.
- */
+/* Polls the queens to keep the window of keys, or each queen's copy of the open key, up to date. None of this
+ * is in the model, so recordings do not contain it. The functions never block, and are for one thread. */
 #ifndef STORE_BROWSER_H
 #define STORE_BROWSER_H
 
@@ -35,18 +33,14 @@ struct browser {
     struct hive_session *session;
     const char *token;
     const struct model *model;
-    /*
-     * Counts the polls of the nodes, from 1. Rounds begin with those polls, so that one frame shows all
-     * answers.
-     */
+    /* Counts the polls of the nodes, from 1. Rounds begin with those polls, so that one frame shows all
+     * answers. */
     int64_t tick;
 
     struct window window;
     struct browser_poll list;
-    /*
-     * The queen that is read: the leader, or else the one that has applied the most. It is empty if none is
-     * up.
-     */
+    /* The queen that is read: the leader, or else the one that has applied the most. It is empty if none is
+     * up. */
     char source[HIVE_ADDRESS_BYTES];
 
     /* The key whose value is open, or an empty buffer. The browser owns it. */
@@ -75,9 +69,8 @@ void browser_open(struct browser *browser, const struct hive_buffer *key);
 
 /* Returns the copy of the open key that belongs to the queen at `address`, or NULL if there is none. */
 const struct browser_copy *browser_copy(const struct browser *browser, const char *address);
-/*
- * Returns the copy whose value is shown: that of the chosen queen, or else that of the source queen, or NULL.
- */
+/* Returns the copy whose value is shown: that of the chosen queen, or else that of the source queen, or
+ * NULL. */
 const struct browser_copy *browser_shown(const struct browser *browser);
 
 /* Handles the answers that have arrived, and sends the requests that are due. */

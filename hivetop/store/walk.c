@@ -1,8 +1,6 @@
-/*
- * In some systems, a listing takes time for its whole range, whatever its limit is. So a walk widens its
+/* In some systems, a listing takes time for its whole range, whatever its limit is. So a walk widens its
  * range step by step. If the range of a backward walk has too many keys, the last of them are found by
- * bisection, byte by byte.
- */
+ * bisection, byte by byte. */
 #include "store/walk.h"
 
 #include <assert.h>
@@ -22,10 +20,8 @@ static void widen_backward(struct walk *walk)
     key_copy(&walk->bound, key_compare(&part, &walk->low) > 0 ? &part : &walk->low);
 }
 
-/*
- * Sets `bound` to a key between `low`, which exists in the store, and `high`. If there is no key between
- * them, `bound` becomes `low`.
- */
+/* Sets `bound` to a key between `low`, which exists in the store, and `high`. If there is no key between
+ * them, `bound` becomes `low`. */
 static void narrow(struct walk *walk)
 {
     const unsigned char *low = (unsigned char *)walk->low.data, *high = (unsigned char *)walk->high.data;
@@ -92,10 +88,8 @@ static void move_entries(struct key_list *to, struct key_list *from)
     key_list_cut(from, 0);
 }
 
-/*
- * Adds the keys of a forward listing to the walk. Returns true if the walk is complete, and otherwise moves
- * it to the next, wider range.
- */
+/* Adds the keys of a forward listing to the walk. Returns true if the walk is complete, and otherwise moves
+ * it to the next, wider range. */
 static bool take_forward(struct walk *walk, struct key_call *call)
 {
     move_entries(&walk->found, &call->found);
@@ -108,10 +102,8 @@ static bool take_forward(struct walk *walk, struct key_call *call)
     return false;
 }
 
-/*
- * Adds the keys of a backward walk's listing to the walk or, if the range had too many keys, narrows the
- * range. Returns true if the walk is complete.
- */
+/* Adds the keys of a backward walk's listing to the walk or, if the range had too many keys, narrows the
+ * range. Returns true if the walk is complete. */
 static bool take_backward(struct walk *walk, struct key_call *call)
 {
     if (call->has_more && call->found.count > 0) {

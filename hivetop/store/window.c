@@ -87,10 +87,8 @@ static bool covers(const struct window *window, const struct hive_buffer *key)
     return window->is_loaded && key_compare(key, &window->top) >= 0 && key_is_before(key, &window->bottom);
 }
 
-/*
- * Begins a forward walk that reads the rows from `top` on. `is_near` says that they are close to the loaded
- * rows.
- */
+/* Begins a forward walk that reads the rows from `top` on. `is_near` says that they are close to the loaded
+ * rows. */
 static void read_from(struct window *window, const struct hive_buffer *top, bool is_near)
 {
     key_copy(&window->next_top, top);
@@ -101,10 +99,8 @@ static void read_from(struct window *window, const struct hive_buffer *top, bool
     window->is_due = false;
 }
 
-/*
- * Begins a backward walk to find the `count` keys before `end`, but at most a screenful. It asks for one more
- * key, which shows whether these are the first keys.
- */
+/* Begins a backward walk to find the `count` keys before `end`, but at most a screenful. It asks for one more
+ * key, which shows whether these are the first keys. */
 static void read_before(struct window *window, const struct hive_buffer *end, size_t count)
 {
     walk_backward(&window->walk, &window->prefix, end, MIN(count, window->height) + 1);
@@ -164,10 +160,8 @@ void window_take_preview(struct key_entry *row, const struct key_entry *from)
                                                 .size = MIN(from->value.size, WINDOW_PREVIEW_BYTES)});
 }
 
-/*
- * Compares a new row with the old rows, and marks it as added (+) or changed (*). An unchanged row keeps its
- * preview and a recent mark.
- */
+/* Compares a new row with the old rows, and marks it as added (+) or changed (*). An unchanged row keeps its
+ * preview and a recent mark. */
 static void compare_row(const struct window *window, struct key_entry *row, int64_t now_ms)
 {
     const struct key_entry *old = key_list_find(&window->rows, &row->key);

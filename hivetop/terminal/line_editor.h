@@ -1,9 +1,7 @@
-/*
- * Edits a line of text in a buffer of the caller, without any input or output.
+/* Edits a line of text in a buffer of the caller, without any input or output.
  *
  * The position of the cursor is `behind`: the number of bytes between the cursor and the end of the text. So
- * 0 puts the cursor at the end of any text.
- */
+ * 0 puts the cursor at the end of any text. */
 #ifndef TERMINAL_LINE_EDITOR_H
 #define TERMINAL_LINE_EDITOR_H
 
@@ -17,16 +15,12 @@ enum line_result {
     LINE_EDITED,
 };
 
-/*
- * Applies a key to `text`, a buffer of `capacity` bytes, and updates the cursor. A printable character is
- * inserted at the cursor. An editing key moves the cursor or erases text, as it does in a shell.
- */
+/* Applies a key to `text`, a buffer of `capacity` bytes, and updates the cursor. A printable character is
+ * inserted at the cursor. An editing key moves the cursor or erases text, as it does in a shell. */
 enum line_result line_key(char *text, size_t capacity, size_t *behind, int key);
 
-/*
- * Inserts `more` into `text` at the cursor. If the buffer is too small, only the whole characters that fit
- * are inserted.
- */
+/* Inserts `more` into `text` at the cursor. If the buffer is too small, only the whole characters that fit
+ * are inserted. */
 void line_insert(char *text, size_t capacity, size_t behind, const char *more);
 
 #endif

@@ -1,7 +1,5 @@
-/*
- * On the main screen, the position depends only on the model's time, so recordings and exports show the same
- * steps as the live screen.
- */
+/* On the main screen, the position depends only on the model's time, so recordings and exports show the same
+ * steps as the live screen. */
 #include "ui/election_player.h"
 
 #define UNFOLD_MS      2800 /* the time in which all steps appear on the main screen */
@@ -36,19 +34,16 @@ double player_unfolded(const struct lanes *lanes, int64_t begin_us, int64_t unix
     return lanes->row_count;
 }
 
-/*
- * Moves the replay to `step`. The replay plays from there if `starts_itself` is true, and is off otherwise.
- */
+/* Moves the replay to `step`. The replay plays from there if `starts_itself` is true, and is off
+ * otherwise. */
 static void start_at(struct election_player *player, int step, bool starts_itself)
 {
     player->state = starts_itself ? PLAYER_PLAYING : PLAYER_OFF;
     player->position_ms = (int64_t)step * PLAYER_STEP_MS;
 }
 
-/*
- * Records which diagram is shown, turns the replay off if it has reached its end, and returns its position.
- * While the replay is off, the position is the end of the diagram.
- */
+/* Records which diagram is shown, turns the replay off if it has reached its end, and returns its position.
+ * While the replay is off, the position is the end of the diagram. */
 static double find_position(struct election_player *player, int64_t begin_us, int steps)
 {
     player->begin_us = begin_us;

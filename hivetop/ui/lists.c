@@ -43,10 +43,8 @@ static bool has_column(enum ui_panel panel, enum sort_column sort)
     return false;
 }
 
-/*
- * Returns the sort key of a node's state. Queens are ordered by their Raft role, the leader first. Nodes with
- * the same role are ordered by the first two letters of the state that is shown.
- */
+/* Returns the sort key of a node's state. Queens are ordered by their Raft role, the leader first. Nodes with
+ * the same role are ordered by the first two letters of the state that is shown. */
 static int64_t rank_of_state(const struct summary *summary, const struct node *node)
 {
     const char *word = summary_state(summary, node);
@@ -54,10 +52,8 @@ static int64_t rank_of_state(const struct summary *summary, const struct node *n
     return (8 - role) << 16 | word[0] << 8 | (word[0] ? word[1] : 0);
 }
 
-/*
- * Returns the number by which the node is sorted in the column `sort`. Returns INT64_MAX, which sorts last,
- * if the value is unknown.
- */
+/* Returns the number by which the node is sorted in the column `sort`. Returns INT64_MAX, which sorts last,
+ * if the value is unknown. */
 static int64_t number_of(const struct summary *summary, const struct node *node, enum sort_column sort)
 {
     const struct hive_health *health = &node->health;
@@ -119,10 +115,8 @@ static bool has_filter(const struct ui *ui)
     return ui->lists.is_filtered && !ui_is_picture(ui);
 }
 
-/*
- * Reorders `rows`: first the nodes that have a problem, then the leader, then the rest. If the filter is on,
- * only the nodes with a problem and the selected node are kept. Returns the new number of rows.
- */
+/* Reorders `rows`: first the nodes that have a problem, then the leader, then the rest. If the filter is on,
+ * only the nodes with a problem and the selected node are kept. Returns the new number of rows. */
 static size_t put_problems_first(const struct ui *ui, const struct model *model, const struct node *rows[],
                                  size_t count)
 {

@@ -1,7 +1,5 @@
-/*
- * The lists of queens, drones and events on the main screen: their order, filter, search and scroll
- * positions. This module does no input or output.
- */
+/* The lists of queens, drones and events on the main screen: their order, filter, search and scroll
+ * positions. This module does no input or output. */
 #ifndef UI_LISTS_H
 #define UI_LISTS_H
 
@@ -14,10 +12,8 @@ struct ui;
 
 enum ui_panel { UI_PANEL_QUEENS, UI_PANEL_DRONES, UI_PANEL_EVENTS, UI_PANELS };
 
-/*
- * The columns by which rows can be sorted. A panel that lacks the chosen column is sorted by name. From
- * SORT_LAG on, the highest number comes first, since it needs attention.
- */
+/* The columns by which rows can be sorted. A panel that lacks the chosen column is sorted by name. From
+ * SORT_LAG on, the highest number comes first, since it needs attention. */
 enum sort_column {
     SORT_NAME,
     SORT_STATE, /* for queens, the Raft role */
@@ -60,24 +56,18 @@ struct lists {
     struct scroll scrolls[UI_PANELS];
 };
 
-/*
- * Scrolls a list of `count` items no further than necessary to show the selected item in `height` rows. `at`
+/* Scrolls a list of `count` items no further than necessary to show the selected item in `height` rows. `at`
  * is the index of that item, and `selected` is an id that stays the same while other items come and go. As
- * long as the id is unchanged, the item keeps its row on the screen if possible.
- */
+ * long as the id is unchanged, the item keeps its row on the screen if possible. */
 void ui_scroll(struct scroll *scroll, uint64_t selected, int at, int count, int height);
 
-/*
- * Fills `rows` with the nodes of a panel, in the order in which they are shown, and returns their number.
- * `rows` must have room for model->node_count nodes.
- */
+/* Fills `rows` with the nodes of a panel, in the order in which they are shown, and returns their number.
+ * `rows` must have room for model->node_count nodes. */
 size_t ui_rows(const struct ui *ui, const struct model *model, enum ui_panel panel,
                const struct node *rows[]);
 
-/*
- * Allocates `*rows`, fills it with the nodes of both panels in the order of the screen, the queens first, and
- * returns their number. The caller frees `*rows`.
- */
+/* Allocates `*rows`, fills it with the nodes of both panels in the order of the screen, the queens first, and
+ * returns their number. The caller frees `*rows`. */
 size_t ui_all_rows(const struct ui *ui, const struct model *model, const struct node ***rows);
 
 /* Fills `list` with the events that the panel of events shows, the newest first. Returns their number. */
@@ -92,10 +82,8 @@ bool ui_matches(const struct ui *ui, const char *text);
 bool ui_matches_node(const struct ui *ui, const struct model *model, const struct summary *summary,
                      const struct node *node);
 
-/*
- * Returns true if the current screen shows the queens but no drones. Such a screen is called a picture. It
- * compares all queens, so the filter does not apply to it.
- */
+/* Returns true if the current screen shows the queens but no drones. Such a screen is called a picture. It
+ * compares all queens, so the filter does not apply to it. */
 bool ui_is_picture(const struct ui *ui);
 
 #endif

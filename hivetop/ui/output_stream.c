@@ -1,7 +1,5 @@
-/*
- * Fetches a task's output in looks. A look asks the leader which drone runs the task, and then reads the new
- * output from that drone, part by part. The leader is asked every time, because it may reassign the task.
- */
+/* Fetches a task's output in looks. A look asks the leader which drone runs the task, and then reads the new
+ * output from that drone, part by part. The leader is asked every time, because it may reassign the task. */
 #include "ui/output_stream.h"
 
 #include <inttypes.h>
@@ -38,11 +36,9 @@ static void write_notice(struct output_stream *stream, const char *before, int64
     write_lines(stream, NULL, text, strlen(text));
 }
 
-/*
- * Appends the part of the output in a drone's response to the shown output, advances the read position, and
+/* Appends the part of the output in a drone's response to the shown output, advances the read position, and
  * returns the size of the part. A labelled stream leaves out an unfinished last line, and fetches that line
- * again with the next part.
- */
+ * again with the next part. */
 static size_t write_part(struct output_stream *stream, const cJSON *json)
 {
     int64_t *position = &stream->from[stream->reads_errors], from = *position, next = from;
@@ -87,10 +83,8 @@ static void rest(struct output_stream *stream, const char *problem)
     snprintf(stream->problem, sizeof stream->problem, "%s", problem);
 }
 
-/*
- * Parses a response as a JSON object, which the caller frees. If the request has failed or the body is
- * invalid, ends the current look and returns NULL.
- */
+/* Parses a response as a JSON object, which the caller frees. If the request has failed or the body is
+ * invalid, ends the current look and returns NULL. */
 static cJSON *read_answer(struct output_stream *stream, const struct hive_http_response *response)
 {
     struct hive_problem problem;
@@ -108,10 +102,8 @@ static cJSON *read_answer(struct output_stream *stream, const struct hive_http_r
 
 static void request_part(struct output_stream *stream);
 
-/*
- * Handles a drone's response with a part of the output. Requests the next part if there may be more, and ends
- * the look otherwise. Standard error is read after standard output.
- */
+/* Handles a drone's response with a part of the output. Requests the next part if there may be more, and ends
+ * the look otherwise. Standard error is read after standard output. */
 static void take_part(struct hive_http_response *response, void *context)
 {
     struct output_stream *stream = context;
@@ -156,10 +148,8 @@ static void request_part(struct output_stream *stream)
     request(stream, stream->drone, path, key, take_part);
 }
 
-/*
- * Handles the leader's response about the task: records the state, attempt and drone, and then requests the
- * output from the drone, or ends the look with the reason why there is none.
- */
+/* Handles the leader's response about the task: records the state, attempt and drone, and then requests the
+ * output from the drone, or ends the look with the reason why there is none. */
 static void take_task(struct hive_http_response *response, void *context)
 {
     struct output_stream *stream = context;

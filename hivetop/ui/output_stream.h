@@ -28,10 +28,9 @@ struct output_stream {
     bool is_ready, is_complete, is_drone_silent;
 };
 
-/*
- * Begins one poll, called a look: asks the queen at `leader` where the task runs, and then appends the task's
- * new output to `stream->output`. Returns at once. The stream must stay valid until its requests have ended.
- */
+/* Begins one poll, called a look: asks the queen at `leader` where the task runs, and then appends the task's
+ * new output to `stream->output`. Returns at once. The stream must stay valid until its requests have
+ * ended. */
 void output_stream_look(struct output_stream *stream, const char *leader);
 
 #endif

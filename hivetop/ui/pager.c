@@ -1,15 +1,11 @@
-/*
- * The scroll position is stored as the line at the bottom of the screen, and the number of that line's rows
- * that are below the screen. So the text does not move when lines are added or removed elsewhere.
- */
+/* The scroll position is stored as the line at the bottom of the screen, and the number of that line's rows
+ * that are below the screen. So the text does not move when lines are added or removed elsewhere. */
 #include "ui/pager.h"
 
 #include <string.h>
 
-/*
- * The greatest width of a node's name, on a normal and on a small screen. A screen narrower than
- * SMALL_COLUMNS shows no milliseconds, and a screen narrower than TINY_COLUMNS shows no times.
- */
+/* The greatest width of a node's name, on a normal and on a small screen. A screen narrower than
+ * SMALL_COLUMNS shows no milliseconds, and a screen narrower than TINY_COLUMNS shows no times. */
 #define NAME_COLUMNS  8
 #define SMALL_NAME    4
 #define SMALL_COLUMNS 60
@@ -35,10 +31,8 @@ struct pager_columns pager_columns(const struct messages *messages, int columns)
     return layout;
 }
 
-/*
- * Returns the row, counted from 0, that holds the byte at `offset` when `text` is wrapped to `width` columns.
- * Returns the last row if the offset is beyond the text.
- */
+/* Returns the row, counted from 0, that holds the byte at `offset` when `text` is wrapped to `width` columns.
+ * Returns the last row if the offset is beyond the text. */
 static int row_of(const char *text, size_t offset, int width)
 {
     int row = 0;
@@ -79,10 +73,8 @@ bool pager_is_found(const struct pager *pager, const struct message *line)
     return pager->at.has_found && compare(line, &pager->at.found) == 0;
 }
 
-/*
- * Returns the index of the line at `place` among the shown lines [begin, end). If that line is gone, returns
- * the index of the next line, or `end`.
- */
+/* Returns the index of the line at `place` among the shown lines [begin, end). If that line is gone, returns
+ * the index of the next line, or `end`. */
 static size_t find_place(const struct messages *messages, const struct pager_place *place, size_t begin,
                          size_t end)
 {
@@ -103,10 +95,8 @@ struct cursor {
     int below;
 };
 
-/*
- * Moves the cursor up by `rows` rows, but not beyond the first row of the line `begin`. Returns the number of
- * rows by which it could not move.
- */
+/* Moves the cursor up by `rows` rows, but not beyond the first row of the line `begin`. Returns the number of
+ * rows by which it could not move. */
 static long go_up(const struct messages *messages, struct cursor *cursor, size_t begin, int width, long rows)
 {
     while (rows > 0) {
@@ -144,10 +134,8 @@ static void go_down(const struct messages *messages, struct cursor *cursor, size
     }
 }
 
-/*
- * Returns the row at the bottom of a screen of `rows` rows. The row is never so far up that the screen could
- * be fuller. The range [begin, end) must not be empty.
- */
+/* Returns the row at the bottom of a screen of `rows` rows. The row is never so far up that the screen could
+ * be fuller. The range [begin, end) must not be empty. */
 static struct cursor bottom(const struct pager *pager, const struct messages *messages, size_t begin,
                             size_t end, int width, int rows)
 {
@@ -227,10 +215,8 @@ static void shift_to_match(struct pager *pager, struct messages *messages, const
         pager->at.shift = last < width ? 0 : first / MESSAGES_SHIFT_COLUMNS * MESSAGES_SHIFT_COLUMNS;
 }
 
-/*
- * Makes `line` the line of the current match, and scrolls the match as near to the middle of the screen as
- * possible.
- */
+/* Makes `line` the line of the current match, and scrolls the match as near to the middle of the screen as
+ * possible. */
 static void go_to(struct pager *pager, struct messages *messages, struct message *line)
 {
     size_t begin, end;
@@ -261,10 +247,8 @@ void pager_click(struct pager *pager, struct messages *messages, size_t index)
     pager->at.has_found = true;
 }
 
-/*
- * Goes to a further match in `line`, which holds the current match. Matches that are already wholly on the
- * screen are skipped. Returns false if the line has no further match.
- */
+/* Goes to a further match in `line`, which holds the current match. Matches that are already wholly on the
+ * screen are skipped. Returns false if the line has no further match. */
 static bool find_further(struct pager *pager, struct messages *messages, struct message *line)
 {
     int width = pager_columns(messages, pager->columns).width;

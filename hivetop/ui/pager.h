@@ -1,7 +1,5 @@
-/*
- * Scrolls and searches the lines on the screen of logs. A zeroed pager follows the last line. This module
- * does no input or output.
- */
+/* Scrolls and searches the lines on the screen of logs. A zeroed pager follows the last line. This module
+ * does no input or output. */
 #ifndef UI_PAGER_H
 #define UI_PAGER_H
 
@@ -35,24 +33,19 @@ struct pager {
     int columns;
 };
 
-/*
- * Scrolls down by `rows` rows, or up if `rows` is negative. The pager stops following the last line, even if
- * `rows` is 0.
- */
+/* Scrolls down by `rows` rows, or up if `rows` is negative. The pager stops following the last line, even if
+ * `rows` is 0. */
 void pager_scroll(struct pager *pager, struct messages *messages, long rows);
 /* Scrolls to the last line, and follows new lines from now on. */
 void pager_follow(struct pager *pager, struct messages *messages);
 void pager_go_first(struct pager *pager, struct messages *messages);
 
-/*
- * Scrolls to the nearest match of `pager->find` above (`direction` 1) or below (-1). The search starts at the
- * bottom of the screen or, if `is_next` is true, at the current match. Returns false if there is no match.
- */
+/* Scrolls to the nearest match of `pager->find` above (`direction` 1) or below (-1). The search starts at the
+ * bottom of the screen or, if `is_next` is true, at the current match. Returns false if there is no match. */
 bool pager_find(struct pager *pager, struct messages *messages, int direction, bool is_next);
 
-/*
- * Marks the clicked line, `messages->list.shown[index]`, as the current match, and stops following new lines.
- */
+/* Marks the clicked line, `messages->list.shown[index]`, as the current match, and stops following new
+ * lines. */
 void pager_click(struct pager *pager, struct messages *messages, size_t index);
 
 /* Returns true if `line` holds the current match. */
@@ -71,10 +64,8 @@ struct pager_columns pager_columns(const struct messages *messages, int columns)
 /* Returns the number of rows that the line takes at this width of text, and caches the number in the line. */
 int pager_line_rows(const struct messages *messages, struct message *line, int width);
 
-/*
- * Finds the line at the top of a screen of the given size. Stores its index in `*index`, and the number of
- * its rows that are above the screen in `*above`. Returns false if there are no lines or no rows.
- */
+/* Finds the line at the top of a screen of the given size. Stores its index in `*index`, and the number of
+ * its rows that are above the screen in `*above`. Returns false if there are no lines or no rows. */
 bool pager_top(const struct pager *pager, const struct messages *messages, int columns, int rows,
                size_t *index, int *above);
 

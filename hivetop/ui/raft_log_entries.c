@@ -1,7 +1,5 @@
-/*
- * Answers questions about the entries in the queens' Raft logs, from the model and from the entries that were
- * fetched. The functions are declared in ui/raft_log.h.
- */
+/* Answers questions about the entries in the queens' Raft logs, from the model and from the entries that were
+ * fetched. The functions are declared in ui/raft_log.h. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -14,10 +12,8 @@ struct run {
     uint64_t term, first;
 };
 
-/*
- * Parses the next run from `*terms`, a queen's list of "term:first" pairs with the newest run first, and
- * advances `*terms`. Returns false at the end of the list.
- */
+/* Parses the next run from `*terms`, a queen's list of "term:first" pairs with the newest run first, and
+ * advances `*terms`. Returns false at the end of the list. */
 static bool next_run(const char **terms, struct run *run)
 {
     int bytes = 0;
@@ -83,11 +79,9 @@ uint64_t raft_log_last_index(const struct model *model)
     return last;
 }
 
-/*
- * Returns the first index at which the log of `queen` is not known to match that of `newest`, or 0 if all of
+/* Returns the first index at which the log of `queen` is not known to match that of `newest`, or 0 if all of
  * its entries match. Committed entries are equal, and two logs are equal up to any entry that has the same
- * term in both, so a binary search finds the index.
- */
+ * term in both, so a binary search finds the index. */
 static uint64_t first_difference(const struct ui *ui, const struct node *queen, const struct node *newest)
 {
     uint64_t shared = queen->health.log_commit, different = queen->health.log_last + 1;

@@ -1,7 +1,5 @@
-/*
- * The stack of screens is a doubly linked list, because an overlay can close screens below itself. The main
- * screen is always at the bottom.
- */
+/* The stack of screens is a doubly linked list, because an overlay can close screens below itself. The main
+ * screen is always at the bottom. */
 #include "ui/screen.h"
 
 #include "hive/memory.h"

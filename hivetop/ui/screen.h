@@ -1,10 +1,8 @@
-/*
- * Defines what a screen is, and keeps the stack of open screens. A screen is a constant table of keys and
+/* Defines what a screen is, and keeps the stack of open screens. A screen is a constant table of keys and
  * functions, and a layer is an open screen with its private state. Keys go to the top of the stack. A frame
  * shows the topmost full screen, and the overlays above that screen.
  *
- * The screens themselves are in screens/. This module does no input or output, and is for one thread.
- */
+ * The screens themselves are in screens/. This module does no input or output, and is for one thread. */
 #ifndef UI_SCREEN_H
 #define UI_SCREEN_H
 
@@ -28,10 +26,8 @@ struct press {
     /* The private state and the text field of that screen's layer, or NULL if the screen is not open. */
     void *state;
     char *text;
-    /*
-     * The code of the key. For the mouse, KEYS_MOUSE is a click, and KEYS_UP or KEYS_DOWN a turn of the
-     * wheel.
-     */
+    /* The code of the key. For the mouse, KEYS_MOUSE is a click, and KEYS_UP or KEYS_DOWN a turn of the
+     * wheel. */
     int code;
     /* The argument from the key's row in its table. For the mouse, it is the value of the cell's tag. */
     int argument;
@@ -63,10 +59,8 @@ enum screen_kind {
     SCREEN_PROMPT,  /* an overlay in the place of the footer, into which text may be typed ahead */
 };
 
-/*
- * Flags that say what a full screen shows. Other modules test these flags, and never test for a certain
- * screen.
- */
+/* Flags that say what a full screen shows. Other modules test these flags, and never test for a certain
+ * screen. */
 enum screen_content {
     SHOWS_OVERVIEW = 1 << 0, /* the main screen, or one that is based on it */
     SHOWS_QUEENS = 1 << 1,   /* the queens are shown, and can be selected */
@@ -81,10 +75,8 @@ enum screen_content {
     SHOWS_ONE_TASK = 1 << 10,
 };
 
-/*
- * The definition of a screen. `draw` is required. A screen that is listed in SCREENS also needs `title`,
- * `place` and `keys`. The handlers of keys and clicks return the REACTION_ flags of ui/ui.h.
- */
+/* The definition of a screen. `draw` is required. A screen that is listed in SCREENS also needs `title`,
+ * `place` and `keys`. The handlers of keys and clicks return the REACTION_ flags of ui/ui.h. */
 struct screen {
     enum screen_kind kind;
     /* The heading of the screen's keys in the help, or the label of a prompt. */
@@ -126,10 +118,8 @@ struct layer {
     size_t behind;
 };
 
-/*
- * Opens a screen on top of the stack, and returns its new layer. A screen is open at most once, so an older
- * layer of the same screen is closed first.
- */
+/* Opens a screen on top of the stack, and returns its new layer. A screen is open at most once, so an older
+ * layer of the same screen is closed first. */
 struct layer *ui_open(struct ui *ui, const struct screen *screen);
 
 /* Closes the screen, wherever it is in the stack. Does nothing if the screen is not open. */
@@ -137,10 +127,8 @@ void ui_close(struct ui *ui, const struct screen *screen);
 /* Closes the topmost screen that has any of the SHOWS_ flags in `content`, if there is one. */
 void ui_close_showing(struct ui *ui, unsigned content);
 
-/*
- * Closes a full screen if it is the current one, closes the screens above it if it is covered, and opens it
- * otherwise.
- */
+/* Closes a full screen if it is the current one, closes the screens above it if it is covered, and opens it
+ * otherwise. */
 void ui_toggle(struct ui *ui, const struct screen *screen);
 
 /* Returns the layer of the screen, or NULL if the screen is not open. */

@@ -148,10 +148,8 @@ enum action_kind ui_link_action(const struct ui *ui, const struct model *model)
     return ACTION_NONE;
 }
 
-/*
- * Returns true if the node is one to visit in the search for problems. A queen that only lacks a leader is
- * skipped if the diagnosis names a node as the cause.
- */
+/* Returns true if the node is one to visit in the search for problems. A queen that only lacks a leader is
+ * skipped if the diagnosis names a node as the cause. */
 static bool is_problem(const struct model *model, const struct summary *summary,
                        const struct diagnosis *diagnosis, const struct node *node)
 {

@@ -1,7 +1,5 @@
-/*
- * A write is prepared in `store->write`, so that it applies to the key that was selected when the user began
- * it.
- */
+/* A write is prepared in `store->write`, so that it applies to the key that was selected when the user began
+ * it. */
 #include "ui/store.h"
 
 #include <string.h>
@@ -48,10 +46,8 @@ static void put_with_lease(struct store *store)
     key_call_finish(&lookup);
 }
 
-/*
- * Reports the result of the finished write as an event and in the status line. After a success, the keys are
- * read again, and a key that was put is selected if it has the current prefix.
- */
+/* Reports the result of the finished write as an event and in the status line. After a success, the keys are
+ * read again, and a key that was put is selected if it has the current prefix. */
 static void report_write(struct store *store, struct ui *ui, struct model *model)
 {
     const struct key_call *write = &store->write;

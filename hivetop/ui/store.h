@@ -18,10 +18,8 @@ struct store {
 /* Cancels all requests and frees what `store` owns. Call this before the HTTP session ends. */
 void store_finish(struct store *store);
 
-/*
- * Advances a pending write and reports its result, and refreshes the keys while their screen is open. Call
- * this in each turn of the main loop.
- */
+/* Advances a pending write and reports its result, and refreshes the keys while their screen is open. Call
+ * this in each turn of the main loop. */
 void store_turn(struct store *store, struct ui *ui, struct model *model);
 
 /* Returns the key whose value is open, or else the selected key. Returns NULL if there is neither. */

@@ -1,7 +1,5 @@
-/*
- * The table shows the id and version of each member, and how full its database is. The members are in the
- * same order as in the panel above.
- */
+/* The table shows the id and version of each member, and how full its database is. The members are in the
+ * same order as in the panel above. */
 #include "views/databases.h"
 
 /* Formats a size in bytes. A size of 0 counts as unknown. */

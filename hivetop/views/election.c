@@ -1,7 +1,6 @@
-/*
- * Draws the last election or write as a sequence diagram, with a vertical lane for each queen and a row for
- * each step. The diagram is a panel of the main screen, and is also shown below the picture of the cluster.
- */
+/* Draws the last election or write as a sequence diagram, with a vertical lane for each queen and a row for
+ * each step. The diagram is a panel of the main screen, and is also shown below the picture of the
+ * cluster. */
 #include "views/election.h"
 
 #include <math.h>
@@ -41,10 +40,8 @@ void view_measure_election(const struct view *view, struct panels_content *conte
     }
 }
 
-/*
- * Makes the rows of both diagrams, and chooses the one to show: the write if it has steps, or else the
- * election.
- */
+/* Makes the rows of both diagrams, and chooses the one to show: the write if it has steps, or else the
+ * election. */
 static void make_rows(struct election_view *shown)
 {
     election_draw(shown->election);
@@ -52,10 +49,8 @@ static void make_rows(struct election_view *shown)
     shown->lanes = shown->write->count ? &shown->write->lanes : &shown->election->lanes;
 }
 
-/*
- * Converts a position (see ui/election_player.h) into the number of steps that have begun and the progress of
- * the last one. Also records whether the queens' timers and messages are to be fetched.
- */
+/* Converts a position (see ui/election_player.h) into the number of steps that have begun and the progress of
+ * the last one. Also records whether the queens' timers and messages are to be fetched. */
 static void set_position(struct ui *ui, struct view *view, double position, bool wants_motion)
 {
     struct election_view *shown = &view->election;
@@ -120,10 +115,8 @@ static void write_note(const struct election_view *shown, int hidden, char *note
             format_append(note, bytes, "; ? no answer");
 }
 
-/*
- * Draws the queens' names above their lanes, in the style of their states in the row `last`, and then the
- * note.
- */
+/* Draws the queens' names above their lanes, in the style of their states in the row `last`, and then the
+ * note. */
 static void draw_names(const struct sheet *sheet, const struct view *view, const struct lanes_row *last)
 {
     static const enum style styles[] = {[LANES_LINE_UP] = STYLE_HEADING,
@@ -193,10 +186,8 @@ static void draw_row(const struct sheet *sheet, int at, const struct lanes_row *
         lanes_text(row, layout));
 }
 
-/*
- * Returns true if an empty row is drawn before `step`. If `room` allows it, all steps are set apart, or at
- * least each request together with its answers.
- */
+/* Returns true if an empty row is drawn before `step`. If `room` allows it, all steps are set apart, or at
+ * least each request together with its answers. */
 static bool has_gap_before(const struct lanes *lanes, int step, int room)
 {
     int rows = lanes->row_count;
@@ -258,10 +249,8 @@ void view_election(const struct view *view, struct cells *cells, struct area are
 
 /* ---- the picture ---- */
 
-/*
- * Draws the heading and the ring of queens, at the current step during a replay and otherwise as they are
- * now.
- */
+/* Draws the heading and the ring of queens, at the current step during a replay and otherwise as they are
+ * now. */
 static void draw_picture(const struct view *view, struct cells *cells, struct area area,
                          const struct heading *heading)
 {
@@ -284,9 +273,8 @@ void view_cluster(const struct view *view, struct cells *cells, struct area area
         draw_picture(view, cells, area, &heading);
 }
 
-/*
- * Returns the note that says whether the picture shows live timers and messages, or NULL if there is no note.
- */
+/* Returns the note that says whether the picture shows live timers and messages, or NULL if there is no
+ * note. */
 static const char *note_of_present(const struct view *view)
 {
     if (!ring_has_motion(view))
@@ -298,9 +286,8 @@ static const char *note_of_present(const struct view *view)
                : "live; W shows messages in slow motion";
 }
 
-/*
- * Returns how many of the screen's `rows` go to a diagram of `steps` steps below the picture, or 0 for none.
- */
+/* Returns how many of the screen's `rows` go to a diagram of `steps` steps below the picture, or 0 for
+ * none. */
 static int narration_rows(int steps, int rows)
 {
     int most = rows - PICTURE_ROWS - 1, wanted = ELECTION_HEAD_ROWS + steps;

@@ -1,7 +1,5 @@
-/*
- * The footer is the last line of the screen. It shows the most important keys, or the text that is being
- * typed.
- */
+/* The footer is the last line of the screen. It shows the most important keys, or the text that is being
+ * typed. */
 #include <ctype.h>
 
 #include "ui/keys.h"
@@ -10,10 +8,8 @@
 #define GAP       3 /* between the two groups of keys */
 #define MOST_KEYS 8 /* the most keys in the left group; with help and quit, there are ten */
 
-/*
- * Draws a key's name and its word after the `used` columns of the area, if both fit. Returns the new number
- * of used columns. If `cells` is NULL, the columns are only counted.
- */
+/* Draws a key's name and its word after the `used` columns of the area, if both fit. Returns the new number
+ * of used columns. If `cells` is NULL, the columns are only counted. */
 static int draw_key(const struct shown_key *shown, const struct key *key, bool is_faint, struct cells *cells,
                     struct area area, int used)
 {
@@ -46,10 +42,8 @@ static bool is_usable(const struct view *view, const struct key *key)
            !(key->changes && ui->rights.is_readonly) && !(is_for_node && ui->rights.no_actions);
 }
 
-/*
- * Draws as many of the keys in `shown` as fit, and returns the number of columns used. While the past is
- * shown, keys that change the cluster are faint. If `cells` is NULL, the columns are only counted.
- */
+/* Draws as many of the keys in `shown` as fit, and returns the number of columns used. While the past is
+ * shown, keys that change the cluster are faint. If `cells` is NULL, the columns are only counted. */
 static int draw_keys(const struct view *view, const struct shown_key *shown, struct cells *cells,
                      struct area area)
 {
@@ -84,10 +78,8 @@ void view_footer(const struct view *view, struct cells *cells, struct area area)
     draw_keys(view, screen->footer, cells, area);
 }
 
-/*
- * Draws `label` and the text that is being typed. If the text is too long, the part around the cursor is
- * shown.
- */
+/* Draws `label` and the text that is being typed. If the text is too long, the part around the cursor is
+ * shown. */
 void view_input(const struct view *view, struct cells *cells, struct area area, const char *label)
 {
     const char *text = view->ui->top->text;

@@ -1,7 +1,5 @@
-/*
- * One notice is shown at a time, the most urgent one. The list of marked nodes or a tip is appended to
- * advice, but is not shown together with the result of a key.
- */
+/* One notice is shown at a time, the most urgent one. The list of marked nodes or a tip is appended to
+ * advice, but is not shown together with the result of a key. */
 #include "views/notice.h"
 
 #include "ui/raft_log.h"
@@ -85,10 +83,8 @@ static struct tip next_tip(const struct view *view)
     return *tip;
 }
 
-/*
- * Appends the next tip to the notice, if its keys would work now. The tips inject faults, so they are shown
- * only for a disposable cluster, which keeps no data and runs no programs.
- */
+/* Appends the next tip to the notice, if its keys would work now. The tips inject faults, so they are shown
+ * only for a disposable cluster, which keeps no data and runs no programs. */
 static void write_tip(const struct view *view, struct notice *notice)
 {
     const struct ui *ui = view->ui;

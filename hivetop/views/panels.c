@@ -1,8 +1,6 @@
-/*
- * Divides the main screen into panels. They get room in the order of their importance: the header, the
+/* Divides the main screen into panels. They get room in the order of their importance: the header, the
  * cluster's status, the queens and the footer; then the drones, the election and the events. If there is not
- * enough room, the last of them are left out.
- */
+ * enough room, the last of them are left out. */
 #include <sys/param.h>
 
 #include "views/layout.h"
@@ -38,10 +36,8 @@ struct share {
     int kept;
 };
 
-/*
- * Divides `room` rows among the panels, in their order. Each panel gets the rows that it wants, as far as the
- * later panels keep theirs. A panel that would be too small gets no rows.
- */
+/* Divides `room` rows among the panels, in their order. Each panel gets the rows that it wants, as far as the
+ * later panels keep theirs. A panel that would be too small gets no rows. */
 static void divide(const struct share *shares, int count, int room)
 {
     int kept = 0;
@@ -69,10 +65,8 @@ static void stack(struct area *const areas[], int count, struct area column, int
     }
 }
 
-/*
- * Lays out a narrow screen with open details. These replace the events and, if necessary, the list of nodes
- * that does not have the selection.
- */
+/* Lays out a narrow screen with open details. These replace the events and, if necessary, the list of nodes
+ * that does not have the selection. */
 static void make_details(struct area body, const struct panels_content *content, struct panels *panels)
 {
     bool is_drone = content->drones_first;
@@ -88,10 +82,8 @@ static void make_details(struct area body, const struct panels_content *content,
     stack(areas, 3, body, 0);
 }
 
-/*
- * Removes `rows` rows and a gap from the top of `column`, and returns the area of these rows. If the rest
- * would be too small for a panel, the returned area includes the rest.
- */
+/* Removes `rows` rows and a gap from the top of `column`, and returns the area of these rows. If the rest
+ * would be too small for a panel, the returned area includes the rest. */
 static struct area take_rows(struct area *column, int rows, int gap)
 {
     struct area taken = *column;
@@ -113,10 +105,8 @@ static struct area take_right(struct area *area, int columns)
     return right;
 }
 
-/*
- * Returns how many of a column's `rows` the election gets. It leaves `kept` rows to the other panels, unless
- * it is recent and needs them.
- */
+/* Returns how many of a column's `rows` the election gets. It leaves `kept` rows to the other panels, unless
+ * it is recent and needs them. */
 static int election_rows(const struct panels_content *content, int rows, int kept)
 {
     int least = content->election_rows_min;
@@ -127,10 +117,8 @@ static int election_rows(const struct panels_content *content, int rows, int kep
     return content->is_election_new && rows >= ELECTION_ROWS_MIN ? rows : 0;
 }
 
-/*
- * Returns the width of the left part of a wide screen: half of `columns`, unless the election's lanes need
- * more.
- */
+/* Returns the width of the left part of a wide screen: half of `columns`, unless the election's lanes need
+ * more. */
 static int left_columns(int columns, const struct panels_content *content)
 {
     int wanted = LANES_COLUMNS + LANE_COLUMNS * MAX(content->queens, LANES_MIN);
@@ -146,10 +134,8 @@ static void make_side(struct area *below, const struct panels_content *content, 
     panels->messages = right;
 }
 
-/*
- * Places the election and the picture of the cluster side by side at the top of `below`, and removes their
- * rows from `below`. Returns false if there is no picture, or no room for it.
- */
+/* Places the election and the picture of the cluster side by side at the top of `below`, and removes their
+ * rows from `below`. Returns false if there is no picture, or no room for it. */
 static bool make_stage(struct area *below, const struct panels_content *content, int gap,
                        struct panels *panels)
 {
@@ -262,11 +248,9 @@ static void make_body(struct area body, const struct panels_content *content, bo
     make_below(below, content, is_wide, gap, panels);
 }
 
-/*
- * Lays out the body as make_body does, and adds the panel of Raft logs: below the drones or, on a wide
+/* Lays out the body as make_body does, and adds the panel of Raft logs: below the drones or, on a wide
  * screen, at the left of the drones and the commits. Returns false and changes nothing if the election, its
- * picture or the events would lack room. The notice does not count for that, since it comes and goes.
- */
+ * picture or the events would lack room. The notice does not count for that, since it comes and goes. */
 static bool make_with_log(struct area body, const struct panels_content *content, bool is_wide,
                           struct panels *panels)
 {

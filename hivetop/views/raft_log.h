@@ -1,7 +1,5 @@
-/*
- * Draws the Raft logs below each other, as in figures 6 and 7 of the Raft paper. Each index has a column and,
- * where the logs differ, each term has a colour.
- */
+/* Draws the Raft logs below each other, as in figures 6 and 7 of the Raft paper. Each index has a column and,
+ * where the logs differ, each term has a colour. */
 #ifndef VIEWS_RAFT_LOG_H
 #define VIEWS_RAFT_LOG_H
 
@@ -18,19 +16,15 @@ struct log_strip {
     uint64_t focus;
     /* An event whose dropped entries are drawn in an extra row, or NULL. */
     const struct hive_event *drop;
-    /*
-     * True if each row has the queen's role and commit index, because the table of queens is not on the
-     * screen.
-     */
+    /* True if each row has the queen's role and commit index, because the table of queens is not on the
+     * screen. */
     bool has_states;
 };
 
 enum style view_term_style(uint64_t term);
 
-/*
- * Draws a row of indexes, a row for each queen's log, and a row of dropped entries if `strip->drop` is set.
- * Returns the number of rows drawn.
- */
+/* Draws a row of indexes, a row for each queen's log, and a row of dropped entries if `strip->drop` is set.
+ * Returns the number of rows drawn. */
 int view_log_strip(const struct view *view, const struct log_strip *strip, struct cells *cells,
                    struct area area);
 

@@ -1,7 +1,5 @@
-/*
- * A frame is made in two steps. First, the layout functions of the open screens update their states and fill
- * the view. Then the frame is drawn from the view, which no longer changes.
- */
+/* A frame is made in two steps. First, the layout functions of the open screens update their states and fill
+ * the view. Then the frame is drawn from the view, which no longer changes. */
 #include <assert.h>
 #include <sys/param.h>
 
@@ -11,10 +9,8 @@
 #include "views/layout.h"
 #include "views/notice.h"
 
-/*
- * Returns the default areas of the header, body, notice and footer, for screens that do not lay out their
- * own.
- */
+/* Returns the default areas of the header, body, notice and footer, for screens that do not lay out their
+ * own. */
 static struct panels usual_panels(int columns, int rows, int notice_rows)
 {
     int page = rows - notice_rows;
@@ -27,10 +23,8 @@ static struct panels usual_panels(int columns, int rows, int notice_rows)
                            .prompt = {0, rows - 1, columns, 1}};
 }
 
-/*
- * Draws the full screen in `layer` with the header, footer and notice around it, and then the overlays above
- * it.
- */
+/* Draws the full screen in `layer` with the header, footer and notice around it, and then the overlays above
+ * it. */
 static void draw(const struct view *view, const struct layer *layer, const struct notice *notice,
                  struct cells *cells)
 {

@@ -1,8 +1,6 @@
-/*
- * The picture of the cluster shows the queens in a ring, their links, and the messages in flight.
+/* The picture of the cluster shows the queens in a ring, their links, and the messages in flight.
  * ring_content.c fills a struct ring with the present state, or with one step of an election or a write.
- * ring.c draws it.
- */
+ * ring.c draws it. */
 #ifndef VIEWS_RING_H
 #define VIEWS_RING_H
 
@@ -21,10 +19,8 @@ struct ring_node {
     int votes;
     /* The name of the queen that this one has voted for, or NULL. */
     const char *voted_for;
-    /*
-     * Whether the queen has the entry of the write that is shown, and whether it knows that the entry is
-     * committed.
-     */
+    /* Whether the queen has the entry of the write that is shown, and whether it knows that the entry is
+     * committed. */
     bool has_entry, has_commit;
     bool has_timer;
     int64_t timer_ms;
@@ -61,10 +57,8 @@ void ring_of_step(struct ring *ring, const struct view *view);
 /* Fills a zeroed `ring` with the state of the queens at the step of the write that the view shows. */
 void ring_of_write_step(struct ring *ring, const struct view *view);
 
-/*
- * Returns the connected group among `nodes` that has the most running queens. Queens are connected if working
- * links join them, directly or through other queens.
- */
+/* Returns the connected group among `nodes` that has the most running queens. Queens are connected if working
+ * links join them, directly or through other queens. */
 lanes_set ring_largest_group(const struct ring *ring, lanes_set nodes);
 
 /* Returns the number of queens in `nodes` that are neither down nor paused. */
@@ -73,10 +67,8 @@ int ring_count_running(const struct ring *ring, lanes_set nodes);
 /* Returns true if the queens' timers and messages are known for the moment that is shown. */
 bool ring_has_motion(const struct view *view);
 
-/*
- * Returns the time that a drawn message takes from sender to receiver, or 0 if messages are too fast to be
- * drawn.
- */
+/* Returns the time that a drawn message takes from sender to receiver, or 0 if messages are too fast to be
+ * drawn. */
 int64_t ring_travel_ms(const struct model *model);
 
 /* Returns true if an area of this size has room to draw `count` queens with frames around them. */

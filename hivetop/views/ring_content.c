@@ -1,7 +1,5 @@
-/*
- * Decides what the picture of the cluster shows. The position of a live message can be computed from the time
- * at which it was sent, because slow motion gives all messages the same travel time.
- */
+/* Decides what the picture of the cluster shows. The position of a live message can be computed from the time
+ * at which it was sent, because slow motion gives all messages the same travel time. */
 #include <stdlib.h>
 
 #include "model/last_election.h"
@@ -11,14 +9,11 @@
 
 /* The longest election timeout at normal speed, unless the cluster was started with another one. */
 #define TIMEOUT_MS 300
-/*
- * For a system without slow motion, messages are drawn with this travel time, which is longer than the real
- * one.
- */
+/* For a system without slow motion, messages are drawn with this travel time, which is longer than the real
+ * one. */
 #define RELAYED_TRAVEL_MS 400
-/*
- * The times of a message and of its event may differ by this much, as the queen's clock is read in two ways.
- */
+/* The times of a message and of its event may differ by this much, as the queen's clock is read in two
+ * ways. */
 #define SAME_MESSAGE_US 50000
 
 struct message_look {
@@ -44,10 +39,8 @@ static void add_message(struct ring *ring, int from, int to, double part, const 
             (struct ring_message){from, to, part, look->label, look->style};
 }
 
-/*
- * Links the ring's node `at` to the model's queen with the same index: the node shows that queen's selection
- * and mark, and a click on it selects the queen.
- */
+/* Links the ring's node `at` to the model's queen with the same index: the node shows that queen's selection
+ * and mark, and a click on it selects the queen. */
 static void connect_to_keys(struct ring *ring, const struct view *view, int at)
 {
     if (at >= (int)view->model->queen_count || view->ui->is_print_out)
@@ -77,10 +70,8 @@ int ring_count_running(const struct ring *ring, lanes_set nodes)
     return count;
 }
 
-/*
- * Returns the queens that `first` reaches over working links, directly or through others. A queen that is
- * down belongs to the group, but connects no others to it.
- */
+/* Returns the queens that `first` reaches over working links, directly or through others. A queen that is
+ * down belongs to the group, but connects no others to it. */
 static lanes_set group_of(const struct ring *ring, int first)
 {
     lanes_set group = LANES_BIT(first), before = 0;
@@ -120,9 +111,8 @@ int64_t ring_travel_ms(const struct model *model)
     return hive_system_has(model_system(model), SYSTEM_MOTION) ? RELAYED_TRAVEL_MS : 0;
 }
 
-/*
- * Returns true if the message from queen `from` to queen `to` carries the entry of the write that is shown.
- */
+/* Returns true if the message from queen `from` to queen `to` carries the entry of the write that is
+ * shown. */
 static bool has_entry(const struct view *view, const struct hive_sent_message *message, int from, int to)
 {
     const struct write_diagram *write = view->election.write;
@@ -273,10 +263,8 @@ static void apply_to_actor(struct ring *ring, const struct election_step *step, 
     }
 }
 
-/*
- * Applies a step of the election to the roles, terms and votes in the ring. The step's effects on the
- * receivers of its messages are applied only if `has_arrived` is true.
- */
+/* Applies a step of the election to the roles, terms and votes in the ring. The step's effects on the
+ * receivers of its messages are applied only if `has_arrived` is true. */
 static void apply_step(struct ring *ring, const struct election_step *step, bool has_arrived)
 {
     for (int i = 0; i < ring->count; i++) {

@@ -5,10 +5,8 @@
 #define AGE_COLUMNS  4
 #define NAME_COLUMNS 6
 
-/*
- * Returns true if the task has failed, or does not run although it should. A stopped task is not troubled,
- * since a user has stopped it on purpose.
- */
+/* Returns true if the task has failed, or does not run although it should. A stopped task is not troubled,
+ * since a user has stopped it on purpose. */
 static bool is_troubled(const struct task *task, int64_t now_ms)
 {
     if (task->state == TASK_SCHEDULED)
@@ -61,9 +59,8 @@ const struct task *view_running_task(const struct view *view, const struct node 
     return task;
 }
 
-/*
- * Draws one task's row in the panel: its age, its drone, and its name or text with the reason for its state.
- */
+/* Draws one task's row in the panel: its age, its drone, and its name or text with the reason for its
+ * state. */
 static void draw_newest(const struct view *view, const struct task *task, int drone_columns,
                         struct cells *cells, struct area area)
 {
@@ -97,9 +94,8 @@ static void draw_newest(const struct view *view, const struct task *task, int dr
 
 #define NEWEST_ROWS 64
 
-/*
- * Returns the service whose row stands for this instance in the panel, or NULL if the task gets its own row.
- */
+/* Returns the service whose row stands for this instance in the panel, or NULL if the task gets its own
+ * row. */
 static const struct task *service_of(const struct view *view, const struct task *task)
 {
     const struct tasks *newest = view->ui->newest, *all = view->ui->unfinished;
@@ -117,10 +113,8 @@ struct newest_row {
     size_t index;
 };
 
-/*
- * Appends the task to the `count` rows, or its service if that stands for the task, unless it is already
- * listed. Returns the new number of rows.
- */
+/* Appends the task to the `count` rows, or its service if that stands for the task, unless it is already
+ * listed. Returns the new number of rows. */
 static int add_row(const struct view *view, const struct task *task, size_t index, struct newest_row *rows,
                    int count)
 {
@@ -132,10 +126,8 @@ static int add_row(const struct view *view, const struct task *task, size_t inde
     return count + (at == count);
 }
 
-/*
- * Fills `rows` with at most `most` tasks for the panel, and returns their number. Unfinished tasks that need
- * attention come first, in up to half of the rows. The newest tasks follow.
- */
+/* Fills `rows` with at most `most` tasks for the panel, and returns their number. Unfinished tasks that need
+ * attention come first, in up to half of the rows. The newest tasks follow. */
 static int list_newest(const struct view *view, int most, struct newest_row rows[NEWEST_ROWS])
 {
     const struct tasks *tasks = view->ui->newest, *all = view->ui->unfinished;

@@ -1,6 +1,5 @@
-/*
- * The rows of nodes show the processor in whole percents, so that nothing changes while the cluster is idle.
- */
+/* The rows of nodes show the processor in whole percents, so that nothing changes while the cluster is
+ * idle. */
 #include "views/usage.h"
 
 #define VALUE_COLUMNS 7
@@ -31,11 +30,9 @@ FILL(view_fill_memory, USAGE_MEMORY)
 FILL(view_fill_data, USAGE_DATA)
 FILL(view_fill_sync, USAGE_SYNC)
 
-/*
- * Returns true if any node in `rows` reports the figure of the column `sort`, or its companion: processor and
+/* Returns true if any node in `rows` reports the figure of the column `sort`, or its companion: processor and
  * memory count together, and so do data and sync. A rate is known a moment later than its companion, and its
- * arrival must not move the columns.
- */
+ * arrival must not move the columns. */
 static bool is_reported(const struct rows *rows, enum sort_column sort)
 {
     for (int i = 0; i < rows->count; i++) {
@@ -46,10 +43,8 @@ static bool is_reported(const struct rows *rows, enum sort_column sort)
     return false;
 }
 
-/*
- * Returns true if the node's figure has been at least `value` at any time in the last minute. Looking back
- * keeps a column from appearing and vanishing with each sample.
- */
+/* Returns true if the node's figure has been at least `value` at any time in the last minute. Looking back
+ * keeps a column from appearing and vanishing with each sample. */
 static bool has_reached(const struct node *node, enum usage_figure figure, double value)
 {
     for (int age = 0; age < USAGE_SAMPLES; age++)
@@ -78,10 +73,8 @@ static bool is_remarkable(const struct view *view, const struct node *node, enum
     }
 }
 
-/*
- * Returns true if an optional column is to be shown: its value is remarkable for some node, the rows are
- * sorted by it, or the output is for scripts. Otherwise, only the details have the value.
- */
+/* Returns true if an optional column is to be shown: its value is remarkable for some node, the rows are
+ * sorted by it, or the output is for scripts. Otherwise, only the details have the value. */
 static bool is_wanted(const struct view *view, const struct rows *rows, enum sort_column sort)
 {
     for (int i = 0; i < rows->count; i++)

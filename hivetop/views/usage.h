@@ -10,16 +10,12 @@ void view_fill_memory(const struct view *view, const struct node *node, int widt
 void view_fill_data(const struct view *view, const struct node *node, int width, struct field *field);
 void view_fill_sync(const struct view *view, const struct node *node, int width, struct field *field);
 
-/*
- * Hides the columns whose figures no node of the panel reports, and the optional columns in which no node has
- * an unusual value. The column by which the rows are sorted gets priority. Call this before table_fit.
- */
+/* Hides the columns whose figures no node of the panel reports, and the optional columns in which no node has
+ * an unusual value. The column by which the rows are sorted gets priority. Call this before table_fit. */
 void view_choose_columns(const struct view *view, enum ui_panel panel, struct column *columns);
 
-/*
- * Draws a line for each figure that `history` has, with its label, its value and a graph, starting at `row`
- * of the area. Rows outside the area are only counted. Returns the row after the last line.
- */
+/* Draws a line for each figure that `history` has, with its label, its value and a graph, starting at `row`
+ * of the area. Rows outside the area are only counted. Returns the row after the last line. */
 int view_usage(struct cells *cells, struct area area, int row, int label_columns, enum style style,
                const struct usage_history *history);
 

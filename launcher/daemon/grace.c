@@ -1,7 +1,5 @@
-/*
- * The programs' supervisors enforce the grace periods. The launcher only distinguishes a drone that waits for
- * its programs from one that is stuck.
- */
+/* The programs' supervisors enforce the grace periods. The launcher only distinguishes a drone that waits for
+ * its programs from one that is stuck. */
 #include "daemon/grace.h"
 
 #include <sys/param.h>

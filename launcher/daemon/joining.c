@@ -1,7 +1,5 @@
-/*
- * `is_wiping` in the cluster file stays set until the new member answers. So if anything interrupts the join,
- * even the end of the launcher, the next start begins again with the admission.
- */
+/* `is_wiping` in the cluster file stays set until the new member answers. So if anything interrupts the join,
+ * even the end of the launcher, the next start begins again with the admission. */
 #include "daemon/joining.h"
 
 #include <stdio.h>
@@ -15,10 +13,8 @@
 #define START_AGAIN_MS    1000
 #define STARTS            8
 
-/*
- * Handles the result of an admission or a promotion. After a failure, the next attempt goes to another
- * member.
- */
+/* Handles the result of an admission or a promotion. After a failure, the next attempt goes to another
+ * member. */
 static void take_outcome(void *context, enum hive_exit status, const char *text)
 {
     struct node *node = context;
@@ -51,10 +47,8 @@ bool joining_may_connect(struct nodes *nodes, size_t from, size_t to)
     return !joining->sponsor && can_reach(nodes, from, to);
 }
 
-/*
- * Asks a reachable member to admit or promote node `i`, unless a request is pending or the next one is not
- * due. The members are asked in turn, since any of them may be cut off.
- */
+/* Asks a reachable member to admit or promote node `i`, unless a request is pending or the next one is not
+ * due. The members are asked in turn, since any of them may be cut off. */
 static void request(struct nodes *nodes, size_t i, enum hive_change_kind kind, int64_t now_ms)
 {
     const struct hive_cluster_file *file = nodes->cluster_file;

@@ -1,6 +1,5 @@
-/*
- * Normally, only the leader is polled. Once it no longer leads, all queens are polled until one of them does.
- */
+/* Normally, only the leader is polled. Once it no longer leads, all queens are polled until one of them
+ * does. */
 #include "daemon/leader_watch.h"
 
 #include <inttypes.h>

@@ -11,10 +11,8 @@ struct leader_watch {
     /* The leader that was reported last. */
     char leader[HIVE_ADDRESS_BYTES];
     uint64_t term;
-    /*
-     * When the last survey began, and since when that queen no longer leads (0 while it does). Both are
-     * monotonic.
-     */
+    /* When the last survey began, and since when that queen no longer leads (0 while it does). Both are
+     * monotonic. */
     int64_t asked_ms, lost_ms;
 };
 

@@ -15,10 +15,8 @@ struct ends {
     size_t from_count, to_count;
 };
 
-/*
- * Finds the nodes at both ends of the requested links. An end that is not given means all nodes. Returns
- * false if that fails; the request has then been answered, or will be retried.
- */
+/* Finds the nodes at both ends of the requested links. An end that is not given means all nodes. Returns
+ * false if that fails; the request has then been answered, or will be retried. */
 static bool find_ends(struct operation *operation, struct ends *ends)
 {
     const struct control_request *request = operation->request;
@@ -39,10 +37,8 @@ static bool find_ends(struct operation *operation, struct ends *ends)
     return false;
 }
 
-/*
- * Sets or heals the requested fault on the link from node `from` to node `to`, in that direction only.
- * Returns false if there is no room for another rule.
- */
+/* Sets or heals the requested fault on the link from node `from` to node `to`, in that direction only.
+ * Returns false if there is no room for another rule. */
 static bool change_link(struct operation *operation, size_t from, size_t to)
 {
     const struct hive_cluster_file_node *nodes = operation->nodes->cluster_file->nodes;
@@ -55,10 +51,8 @@ static bool change_link(struct operation *operation, size_t from, size_t to)
     return true;
 }
 
-/*
- * Applies the request to every link between the two ends, and has the new rules sent to the affected nodes.
- * Returns false if there was no room for all rules.
- */
+/* Applies the request to every link between the two ends, and has the new rules sent to the affected nodes.
+ * Returns false if there was no room for all rules. */
 static bool change_links(struct operation *operation, const struct ends *ends)
 {
     bool is_one_way = operation->request->is_one_way, has_room = true;
@@ -72,10 +66,8 @@ static bool change_links(struct operation *operation, const struct ends *ends)
     return has_room;
 }
 
-/*
- * Writes the names of the nodes with these indexes to `text`, as in "q1, q2". The text is empty if they are
- * all nodes of the cluster.
- */
+/* Writes the names of the nodes with these indexes to `text`, as in "q1, q2". The text is empty if they are
+ * all nodes of the cluster. */
 static void list_names(const struct hive_cluster_file *cluster_file, const size_t *nodes, size_t count,
                        char *text, size_t bytes)
 {
@@ -86,10 +78,8 @@ static void list_names(const struct hive_cluster_file *cluster_file, const size_
                                  cluster_file->nodes[nodes[i]].name);
 }
 
-/*
- * Adds an event that describes the change of links to the cluster's events. Call this before the nodes get
- * the change. If `ends->from` is a single node, that node is overwritten in `ends->to`.
- */
+/* Adds an event that describes the change of links to the cluster's events. Call this before the nodes get
+ * the change. If `ends->from` is a single node, that node is overwritten in `ends->to`. */
 static void add_link_event(struct operation *operation, const struct ends *ends)
 {
     static const enum hive_event_kind kinds[] = {
@@ -159,10 +149,8 @@ static void append_names(struct hive_buffer *json, const char *field, char (*nam
     hive_buffer_append_text(json, "]");
 }
 
-/*
- * Answers the request with all links that have faults, the nodes whose rules have changed, and the `pending`
- * nodes, which are not running and get the change later.
- */
+/* Answers the request with all links that have faults, the nodes whose rules have changed, and the `pending`
+ * nodes, which are not running and get the change later. */
 static void answer_links(struct operation *operation, char (*pending)[HIVE_NAME_BYTES], size_t pending_count)
 {
     struct nodes *nodes = operation->nodes;

@@ -1,7 +1,5 @@
-/*
- * The operations that add, remove and wipe nodes. The queens change the membership, not the launcher: a queen
- * that is removed first leaves the cluster, and then its process is ended.
- */
+/* The operations that add, remove and wipe nodes. The queens change the membership, not the launcher: a queen
+ * that is removed first leaves the cluster, and then its process is ended. */
 #include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,10 +26,8 @@
 
 /* ---- add ---- */
 
-/*
- * Takes back a failed addition: deletes the new nodes' directories, releases their ports, and removes the
- * nodes.
- */
+/* Takes back a failed addition: deletes the new nodes' directories, releases their ports, and removes the
+ * nodes. */
 static void undo_add(struct operation *operation, struct hive_cluster_file_node *added, size_t count)
 {
     size_t i;
@@ -46,10 +42,8 @@ static void undo_add(struct operation *operation, struct hive_cluster_file_node 
             nodes_remove(operation->nodes, i);
 }
 
-/*
- * Adds the requested nodes: reserves their ports, makes their directories, and saves them in the cluster
- * file. Returns 0, or a negative errno and a message after undoing the addition.
- */
+/* Adds the requested nodes: reserves their ports, makes their directories, and saves them in the cluster
+ * file. Returns 0, or a negative errno and a message after undoing the addition. */
 static int add_nodes(struct operation *operation, struct hive_error *error)
 {
     struct nodes *nodes = operation->nodes;
@@ -104,19 +98,16 @@ void advance_add(struct operation *operation, int64_t now_ms)
 
 /* ---- remove ---- */
 
-/*
- * Schedules the operation to start again with a new survey of the queens, since the leader may have changed.
- */
+/* Schedules the operation to start again with a new survey of the queens, since the leader may have
+ * changed. */
 static void retry_removal(struct operation *operation, int64_t now_ms)
 {
     operation->phase = PHASE_NEW;
     operation->due_ms = now_ms + RETRY_MS;
 }
 
-/*
- * Returns true if the cluster keeps its majority when the queen `name` is removed or wiped, or if the request
- * is forced. Otherwise, rejects the request or schedules a retry.
- */
+/* Returns true if the cluster keeps its majority when the queen `name` is removed or wiped, or if the request
+ * is forced. Otherwise, rejects the request or schedules a retry. */
 static bool check_quorum(struct operation *operation, const char *name, int64_t now_ms)
 {
     bool is_removal = operation->request->verb == CONTROL_REMOVE;
@@ -172,10 +163,8 @@ static void take_removal(enum hive_exit exit_status, struct hive_answer *answer,
              is_refused ? answer->problem.detail : error->message);
 }
 
-/*
- * Asks the queens to remove `node`: a queen from the members, or a drone from the known drones. The request
- * goes to `leader` first, unless that is empty, and then to the other queens.
- */
+/* Asks the queens to remove `node`: a queen from the members, or a drone from the known drones. The request
+ * goes to `leader` first, unless that is empty, and then to the other queens. */
 static void send_removal(struct operation *operation, const char *leader,
                          const struct hive_cluster_file_node *node, int64_t now_ms)
 {
@@ -213,11 +202,9 @@ static void send_removal(struct operation *operation, const char *leader,
     hive_target_finish(&target);
 }
 
-/*
- * Adds a note to the answer that the removed node's data remains on its host. If the cluster keeps its data,
+/* Adds a note to the answer that the removed node's data remains on its host. If the cluster keeps its data,
  * the note names the directory, since the launcher forgets a host together with its last node. An earlier
- * note is kept.
- */
+ * note is kept. */
 static void note_remaining_data(struct operation *operation, const struct hive_cluster_file_node *node)
 {
     const struct hive_cluster_file *cluster_file = operation->nodes->cluster_file;
@@ -238,9 +225,8 @@ static void note_remaining_data(struct operation *operation, const struct hive_c
     free(directory);
 }
 
-/*
- * Completes the removal of node `i` once its process has ended. For a drone, the queens are informed first.
- */
+/* Completes the removal of node `i` once its process has ended. For a drone, the queens are informed
+ * first. */
 static void await_process(struct operation *operation, size_t i, int64_t now_ms)
 {
     const struct plan *plan = &operation->nodes->items[i]->plan;
@@ -258,10 +244,8 @@ static void await_process(struct operation *operation, size_t i, int64_t now_ms)
     }
 }
 
-/*
- * Handles the result of a change of members. A removal's result is recorded. After any other change, which
- * only prepares a removal or a wipe, the operation starts again.
- */
+/* Handles the result of a change of members. A removal's result is recorded. After any other change, which
+ * only prepares a removal or a wipe, the operation starts again. */
 static void take_change(void *context, enum hive_exit status, const char *text)
 {
     struct operation *operation = context;
@@ -274,10 +258,8 @@ static void take_change(void *context, enum hive_exit status, const char *text)
     snprintf(operation->removal_failure, sizeof operation->removal_failure, "%s", text);
 }
 
-/*
- * Asks `leader` to remove node `i`, through the system's `change` function. If the node is the leader itself,
- * the first attempt transfers the leadership to a follower instead.
- */
+/* Asks `leader` to remove node `i`, through the system's `change` function. If the node is the leader itself,
+ * the first attempt transfers the leadership to a follower instead. */
 static void send_change(struct operation *operation, const char *leader, size_t i)
 {
     struct nodes *nodes = operation->nodes;
@@ -305,10 +287,8 @@ static void send_change(struct operation *operation, const char *leader, size_t 
     operation->phase = PHASE_REMOVING;
 }
 
-/*
- * Asks the leader to remove the queen `i`. Without a leader, retries for a while, and then rejects the
- * request or, if it is forced, ends the queen's process anyway.
- */
+/* Asks the leader to remove the queen `i`. Without a leader, retries for a while, and then rejects the
+ * request or, if it is forced, ends the queen's process anyway. */
 static void remove_member(struct operation *operation, size_t i, int64_t now_ms)
 {
     const struct hive_cluster_file_node *node = &operation->nodes->cluster_file->nodes[i];
@@ -336,10 +316,8 @@ static void remove_member(struct operation *operation, size_t i, int64_t now_ms)
     }
 }
 
-/*
- * Acts on the queens' answer to the removal of node `i`, once it has arrived: ends the node's process,
- * retries, or reports the failure.
- */
+/* Acts on the queens' answer to the removal of node `i`, once it has arrived: ends the node's process,
+ * retries, or reports the failure. */
 static void await_removal(struct operation *operation, size_t i, int64_t now_ms)
 {
     bool is_untold = operation->removal_state == REMOVAL_FAILED &&
@@ -362,10 +340,8 @@ static void await_removal(struct operation *operation, size_t i, int64_t now_ms)
                        operation->removal_failure);
 }
 
-/*
- * Ends the process of the drone `i` in order to remove it. If the drone holds data of services, which has no
- * other copy, rejects the request unless it is forced. The disk is checked, since the queens may be down.
- */
+/* Ends the process of the drone `i` in order to remove it. If the drone holds data of services, which has no
+ * other copy, rejects the request unless it is forced. The disk is checked, since the queens may be down. */
 static void remove_drone(struct operation *operation, size_t i)
 {
     const struct hive_cluster_file_node *node = &operation->nodes->cluster_file->nodes[i];
@@ -456,10 +432,8 @@ void advance_wipe(struct operation *operation, int64_t now_ms)
 
 /* ---- the outcome of add, remove, wipe and undo ---- */
 
-/*
- * Returns true if the node `name` has joined the cluster. Otherwise, appends its name and the reason to
- * `waiting` or, if it will never join, answers the request with an error.
- */
+/* Returns true if the node `name` has joined the cluster. Otherwise, appends its name and the reason to
+ * `waiting` or, if it will never join, answers the request with an error. */
 static bool has_joined(struct operation *operation, const char *name, struct hive_buffer *waiting)
 {
     size_t i;

@@ -1,9 +1,7 @@
-/*
- * An operation is one request to the launcher while it is being carried out. The advance_ function of its
+/* An operation is one request to the launcher while it is being carried out. The advance_ function of its
  * verb takes the steps that start the change, and an answer_..._operation function then waits for the
  * outcome. Every request is answered exactly once. This header is shared by the files that implement
- * operations.h.
- */
+ * operations.h. */
 #ifndef DAEMON_OPERATION_H
 #define DAEMON_OPERATION_H
 
@@ -67,10 +65,8 @@ struct operation {
 void answer_json(struct operation *operation, struct hive_buffer *json);
 void answer_ok(struct operation *operation, int64_t now_ms);
 
-/*
- * Answers the request with an HTTP error and a formatted message. The word "queen" in the format is replaced
- * by the word that the cluster's system uses for its members.
- */
+/* Answers the request with an HTTP error and a formatted message. The word "queen" in the format is replaced
+ * by the word that the cluster's system uses for its members. */
 void answer_problem(struct operation *operation, unsigned status, const char *type, const char *format, ...)
     __attribute__((format(printf, 4, 5)));
 /* Answers that the cluster is stopping: with 503 if nothing was changed yet, and otherwise with 504. */
@@ -78,10 +74,8 @@ void answer_stopping(struct operation *operation);
 /* Answers with a conflict, because a later request has changed what the node `name` is to do. */
 void answer_replaced(struct operation *operation, const char *name);
 
-/*
- * Answers with an error that says that node `i` has died, and where its log is. `when` is appended to "died".
- * If the node could not be started, its log has nothing, so the answer gives the reason instead.
- */
+/* Answers with an error that says that node `i` has died, and where its log is. `when` is appended to "died".
+ * If the node could not be started, its log has nothing, so the answer gives the reason instead. */
 void answer_dead(struct operation *operation, size_t i, const char *when);
 
 /* Answers with success, the node that `node_json` describes, and the operation's note. */
@@ -92,10 +86,8 @@ void answer_node_now(struct operation *operation, size_t i);
 /* Answers with success and the descriptions of all nodes of the operation, which must still exist. */
 void answer_nodes(struct operation *operation);
 
-/*
- * Stores the index of the node `name` in `*i`. If the node has been removed, answers the request with a
- * conflict and returns false.
- */
+/* Stores the index of the node `name` in `*i`. If the node has been removed, answers the request with a
+ * conflict and returns false. */
 bool find_name(struct operation *operation, const char *name, size_t *i);
 
 /* Adds `name` to the nodes that the operation applies to, unless it is among them. */
@@ -104,37 +96,27 @@ void add_name(struct operation *operation, const char *name);
 /* Returns true if the verb can be applied to a node in the state that `plan` describes. */
 bool is_possible(enum control_verb verb, const struct plan *plan);
 
-/*
- * Stores the indexes of the nodes that `target` means in `found`, and their number in `*count`. `excluded`
+/* Stores the indexes of the nodes that `target` means in `found`, and their number in `*count`. `excluded`
  * has the nodes at the other end of a link, or is NULL. Returns 0 or a negative errno. After a failure, the
- * request has been answered or, if there is no leader yet, will be retried.
- */
+ * request has been answered or, if there is no leader yet, will be retried. */
 int find_targets(struct operation *operation, const char *target, bool allows_many, const size_t *excluded,
                  size_t excluded_count, size_t *found, size_t *count);
 
-/*
- * Stores the index of the one node that the request names in `*i`. Later calls find the same node. Returns
- * false if there is none; the request has then been answered, or will be retried.
- */
+/* Stores the index of the one node that the request names in `*i`. Later calls find the same node. Returns
+ * false if there is none; the request has then been answered, or will be retried. */
 bool find_target(struct operation *operation, size_t *i);
 
-/*
- * Returns true if node `i` is in a state that allows the request, and still has the process that the request
- * names, if any. Otherwise, answers the request with a conflict.
- */
+/* Returns true if node `i` is in a state that allows the request, and still has the process that the request
+ * names, if any. Otherwise, answers the request with a conflict. */
 bool check_node(struct operation *operation, size_t i);
 
 /* ---- process_operations.c ---- */
 
-/*
- * Begins to kill, stop, pause, resume or restart the requested nodes, by setting the state that they are to
- * reach.
- */
+/* Begins to kill, stop, pause, resume or restart the requested nodes, by setting the state that they are to
+ * reach. */
 void advance_node(struct operation *operation, int64_t now_ms);
-/*
- * Answers the request once all its nodes have reached the wanted state, one has failed, or the deadline has
- * come.
- */
+/* Answers the request once all its nodes have reached the wanted state, one has failed, or the deadline has
+ * come. */
 void answer_node_operation(struct operation *operation, int64_t now_ms);
 
 /* ---- member_operations.c ---- */
@@ -143,22 +125,16 @@ void answer_node_operation(struct operation *operation, int64_t now_ms);
 void advance_add(struct operation *operation, int64_t now_ms);
 /* Takes the next step in removing the requested node from the cluster. */
 void advance_remove(struct operation *operation, int64_t now_ms);
-/*
- * Takes the next step in wiping the requested node: checks that this is safe, and restarts it without its
- * data.
- */
+/* Takes the next step in wiping the requested node: checks that this is safe, and restarts it without its
+ * data. */
 void advance_wipe(struct operation *operation, int64_t now_ms);
-/*
- * Answers a request to add, remove, wipe or undo once its nodes have joined or are removed, one has failed,
- * or the deadline has come.
- */
+/* Answers a request to add, remove, wipe or undo once its nodes have joined or are removed, one has failed,
+ * or the deadline has come. */
 void answer_member_operation(struct operation *operation, int64_t now_ms);
 
-/*
- * Returns true if this wipe or removal of a queen must wait for another one. Queens are wiped and removed one
+/* Returns true if this wipe or removal of a queen must wait for another one. Queens are wiped and removed one
  * at a time, in the order of the requests, except that a forced request never waits. Otherwise, check_quorum
- * would count a voter that another operation is about to take away.
- */
+ * would count a voter that another operation is about to take away. */
 bool must_wait(const struct operation *operation);
 
 /* Postpones an operation for which must_wait is true, or rejects it if it has waited too long. */
@@ -171,10 +147,8 @@ void advance_links(struct operation *operation, int64_t now_ms);
 /* Sets the requested slow motion for all queens. */
 void advance_slow(struct operation *operation, int64_t now_ms);
 
-/*
- * Answers the request once all affected nodes that run have confirmed the change, one has rejected it, or the
- * deadline has come.
- */
+/* Answers the request once all affected nodes that run have confirmed the change, one has rejected it, or the
+ * deadline has come. */
 void answer_link_operation(struct operation *operation, int64_t now_ms);
 
 #endif

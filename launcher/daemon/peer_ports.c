@@ -1,7 +1,5 @@
-/*
- * The sender of a connection is the member whose process owns its other end. Unlike a header, this identifies
- * the sender of every request, even with TLS. Connections from other processes are closed.
- */
+/* The sender of a connection is the member whose process owns its other end. Unlike a header, this identifies
+ * the sender of every request, even with TLS. Connections from other processes are closed. */
 #include "daemon/peer_ports.h"
 
 #include <errno.h>

@@ -56,11 +56,9 @@ void advance_node(struct operation *operation, int64_t now_ms)
         change_plan(operation, i);
 }
 
-/*
- * Returns true if a node that was just started can be expected to answer. In some systems, a new process
+/* Returns true if a node that was just started can be expected to answer. In some systems, a new process
  * stays silent until it reaches a majority, so more than half of the nodes must run and no link may have a
- * fault.
- */
+ * fault. */
 static bool can_answer(const struct nodes *nodes)
 {
     size_t running = 0;
@@ -70,10 +68,8 @@ static bool can_answer(const struct nodes *nodes)
            (running > nodes->cluster_file->node_count / 2 && !nodes->links.count);
 }
 
-/*
- * Returns true if node `i` has reached the state that the request wants. Returns false if the request has to
- * wait, or has just been answered with an error.
- */
+/* Returns true if node `i` has reached the state that the request wants. Returns false if the request has to
+ * wait, or has just been answered with an error. */
 static bool has_reached_goal(struct operation *operation, size_t i, int64_t now_ms)
 {
     enum control_verb verb = operation->request->verb;

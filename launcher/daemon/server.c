@@ -66,10 +66,8 @@ static int check_change(const struct link_change *change, struct hive_error *err
     return 0;
 }
 
-/*
- * Returns the process that the request's header names as its sender, or a zeroed one if there is no such
- * header.
- */
+/* Returns the process that the request's header names as its sender, or a zeroed one if there is no such
+ * header. */
 static struct hive_process read_sender(struct hive_request *http)
 {
     struct hive_process sender = {0};
@@ -103,9 +101,8 @@ static int parse(const struct hive_request *http, struct control_request *reques
     return result;
 }
 
-/*
- * Answers the call with 503, because the cluster has ended (`is_closed`) or the queue is full, and frees it.
- */
+/* Answers the call with 503, because the cluster has ended (`is_closed`) or the queue is full, and frees
+ * it. */
 static void refuse(struct control_call *call, bool is_closed)
 {
     hive_request_set_header(call->http, "Retry-After", "1");

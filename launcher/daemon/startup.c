@@ -1,7 +1,5 @@
-/*
- * If a user waits for the start, the wait must end: with a ready cluster, or with the reason why there is
- * none.
- */
+/* If a user waits for the start, the wait must end: with a ready cluster, or with the reason why there is
+ * none. */
 #include "daemon/startup.h"
 
 #include <errno.h>
@@ -16,10 +14,8 @@
 #define NO_LEADER_MS       30000  /* without a leader, a detached start fails after this time ... */
 #define NO_LEADER_TIMEOUTS 10     /* ... plus this many election timeouts */
 
-/*
- * Returns the time since any node last came closer to being ready. Returns 0 while a node does not answer
- * yet, since that node may have a long log to read.
- */
+/* Returns the time since any node last came closer to being ready. Returns 0 while a node does not answer
+ * yet, since that node may have a long log to read. */
 static int64_t stalled_ms(const struct nodes *nodes, int64_t now_ms)
 {
     int64_t least_ms = INT64_MAX;
@@ -50,12 +46,10 @@ static void report_reasons(const struct nodes *nodes)
                          *nodes->items[i]->reason ? ": " : "", nodes->items[i]->reason);
 }
 
-/*
- * Returns the reason why the cluster will never be ready, or NULL if it still may be. A restore needs all
+/* Returns the reason why the cluster will never be ready, or NULL if it still may be. A restore needs all
  * queens. The caller of a detached start waits for the cluster, so more than half of the queens must be
  * alive, and all queens of a new cluster. A new cluster also needs all of its nodes on other hosts: if one
- * host cannot be reached, the user should know at once.
- */
+ * host cannot be reached, the user should know at once. */
 static const char *find_hopeless(const struct startup *startup)
 {
     const struct hive_cluster_file *file = startup->nodes->cluster_file;
@@ -75,10 +69,8 @@ static const char *find_hopeless(const struct startup *startup)
                : NULL;
 }
 
-/*
- * Returns -EIO and a message if a node's process runs, but has given no usable answer for too long. Returns 0
- * otherwise.
- */
+/* Returns -EIO and a message if a node's process runs, but has given no usable answer for too long. Returns 0
+ * otherwise. */
 static int check_answers(const struct startup *startup, int64_t now_ms, struct hive_error *error)
 {
     const struct nodes *nodes = startup->nodes;
@@ -114,10 +106,8 @@ static void report_restored(struct nodes *nodes)
     free(command);
 }
 
-/*
- * Marks the cluster as ready and reports that, also to a waiting parent process. Starts slow motion if
- * requested.
- */
+/* Marks the cluster as ready and reports that, also to a waiting parent process. Starts slow motion if
+ * requested. */
 static void report_ready(struct startup *startup, int64_t took_ms)
 {
     struct nodes *nodes = startup->nodes;

@@ -17,13 +17,11 @@ struct startup {
     bool has_failed;
 };
 
-/*
- * Checks the progress of the start. Reports once that the start is slow, and once that all running nodes are
+/* Checks the progress of the start. Reports once that the start is slow, and once that all running nodes are
  * ready. Nodes that answer but stay unready, such as a queen that is no longer a member, are given up on
  * after a while. If the cluster will never be ready, sets `has_failed` and `error`.
  *
- * Returns the time at which to call again. The polls of unready nodes cause further calls.
- */
+ * Returns the time at which to call again. The polls of unready nodes cause further calls. */
 int64_t startup_follow(struct startup *startup, int64_t now_ms, struct hive_error *error);
 
 #endif

@@ -1,6 +1,5 @@
-/*
- * The figures of the load have their own file, because they change all the time and need not survive a crash.
- */
+/* The figures of the load have their own file, because they change all the time and need not survive a
+ * crash. */
 #include "daemon/traffic.h"
 
 #include <fcntl.h>
@@ -13,10 +12,8 @@
 
 #define PUBLISH_MS 500
 
-/*
- * Replaces the file at `path` atomically by the figures as JSON, and returns true on success. The file is not
- * synced, because that would delay the cluster's writes.
- */
+/* Replaces the file at `path` atomically by the figures as JSON, and returns true on success. The file is not
+ * synced, because that would delay the cluster's writes. */
 static bool write_figures(const char *path, struct load_figures figures)
 {
     char *text = hive_json_print_and_delete(load_json(&figures)), *draft = hive_format("%s.new", path);

@@ -15,10 +15,8 @@
 #define FILE_NAME  "options"
 #define FILE_BYTES ((size_t)16 * 1024 * 1024)
 
-/*
- * The options that are kept. The numbers of nodes, their ports and their hosts are in the cluster file
- * instead.
- */
+/* The options that are kept. The numbers of nodes, their ports and their hosts are in the cluster file
+ * instead. */
 static const struct kept {
     const char *name;
     /* True if the value is KEY=VALUE, and replaces only the kept value with the same key. */
@@ -45,10 +43,8 @@ static const struct kept {
     {0},
 };
 
-/*
- * Returns the kept option that `word` names, as "NAME", "--NAME" or "--NAME=VALUE". Returns NULL if there is
- * none.
- */
+/* Returns the kept option that `word` names, as "NAME", "--NAME" or "--NAME=VALUE". Returns NULL if there is
+ * none. */
 static const struct kept *find_kept(const char *word)
 {
     const char *name = word + strspn(word, "-");
@@ -71,10 +67,8 @@ static void add_text(struct words *words, const struct kept *kept, const char *v
     free(here);
 }
 
-/*
- * Adds the words for `option`, whose value is at `field`, to `words`. Adds nothing if the option was not
- * given, or is not one that is kept.
- */
+/* Adds the words for `option`, whose value is at `field`, to `words`. Adds nothing if the option was not
+ * given, or is not one that is kept. */
 static void add_option(struct words *words, const struct hive_option *option, const void *field)
 {
     const struct kept *kept = find_kept(option->name);
@@ -176,10 +170,8 @@ static char *key_of(const char *word)
     return hive_memdup(key, strcspn(key, "="));
 }
 
-/*
- * Returns true if the stored option `word` applies to this start: it is neither forgotten, nor replaced on
- * the command line, nor made obsolete by a removed node or by --slow.
- */
+/* Returns true if the stored option `word` applies to this start: it is neither forgotten, nor replaced on
+ * the command line, nor made obsolete by a removed node or by --slow. */
 static bool still_applies(const char *word, const struct kept *kept, const struct start *start,
                           const struct hive_cluster_file *cluster_file)
 {

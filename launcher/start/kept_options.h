@@ -1,17 +1,13 @@
-/*
- * A named cluster keeps some of its options for its next start. They are stored as a command line in the file
- * `options` in its directory.
- */
+/* A named cluster keeps some of its options for its next start. They are stored as a command line in the file
+ * `options` in its directory. */
 #ifndef START_KEPT_OPTIONS_H
 #define START_KEPT_OPTIONS_H
 
 #include "hive/buffer.h"
 #include "start/options.h"
 
-/*
- * Adds the options that the named cluster has kept to `start`, except those that were given again and those
- * that --forget names. Returns 0, or a negative errno and a message.
- */
+/* Adds the options that the named cluster has kept to `start`, except those that were given again and those
+ * that --forget names. Returns 0, or a negative errno and a message. */
 int kept_options_load(struct start *start, struct hive_error *error);
 
 /* Appends the options of `start` that a named cluster keeps to `line`, as a quoted command line. */

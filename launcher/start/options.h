@@ -31,10 +31,8 @@ struct start {
     struct hive_strings forgotten;
     const char *backup, *application;
 
-    /*
-     * If this is set, the cluster starts quietly in the background, and ends with this process at the latest.
-     * Once the cluster is ready, this function is called with its name, and returns the exit status.
-     */
+    /* If this is set, the cluster starts quietly in the background, and ends with this process at the latest.
+     * Once the cluster is ready, this function is called with its name, and returns the exit status. */
     int (*use)(const struct start *start, const char *cluster);
 
     /* The words of the command line that are options. */
@@ -52,10 +50,8 @@ struct start {
 
 extern const struct hive_option start_options[];
 
-/*
- * Completes the parsed options: adds those that the cluster has kept, chooses the system, checks that the
- * options fit together, and fills `start->node`. Returns 0, or a negative errno and a message.
- */
+/* Completes the parsed options: adds those that the cluster has kept, chooses the system, checks that the
+ * options fit together, and fills `start->node`. Returns 0, or a negative errno and a message. */
 int start_prepare(struct start *start, struct hive_error *error);
 void start_finish(struct start *start);
 

@@ -46,10 +46,8 @@ static void print_cluster(const struct cluster *cluster, bool is_insecure, FILE 
     fflush(out);
 }
 
-/*
- * Prints the options that a named cluster keeps or, for a cluster without a name, that its data will be
- * deleted.
- */
+/* Prints the options that a named cluster keeps or, for a cluster without a name, that its data will be
+ * deleted. */
 static void print_options(const struct start *start, FILE *out)
 {
     struct hive_buffer line = {0}, text = {0};
@@ -65,10 +63,8 @@ static void print_options(const struct start *start, FILE *out)
     hive_buffer_finish(&text);
 }
 
-/*
- * Saves the options of a cluster that keeps its data. This is called once the cluster is ready, so only
- * options that work are kept.
- */
+/* Saves the options of a cluster that keeps its data. This is called once the cluster is ready, so only
+ * options that work are kept. */
 static void keep_options(const struct event_loop_config *config)
 {
     struct hive_error error;
@@ -83,10 +79,8 @@ static int fail(const struct hive_error *error)
     return HIVE_EXIT_FAILED;
 }
 
-/*
- * Lengthens the default election timeout and heartbeat if the cluster has many queens, and reports the new
- * values.
- */
+/* Lengthens the default election timeout and heartbeat if the cluster has many queens, and reports the new
+ * values. */
 static void allow_time(const struct hive_cluster_file *cluster_file, struct node_command_options *command,
                        struct report *report)
 {
@@ -98,10 +92,8 @@ static void allow_time(const struct hive_cluster_file *cluster_file, struct node
                      (long long)command->heartbeat_ms);
 }
 
-/*
- * Opens the cluster, runs it in this process until it ends, and returns the exit status. `detach` is NULL
- * unless this process is in the background.
- */
+/* Opens the cluster, runs it in this process until it ends, and returns the exit status. `detach` is NULL
+ * unless this process is in the background. */
 static int run_cluster(const struct start *start, const struct host_list *hosts,
                        struct node_command_options *command, const char *own_name, struct detach *detach)
 {
@@ -181,10 +173,8 @@ static int follow_cluster(const char *name)
     return status;
 }
 
-/*
- * Runs 'hive apply' with `options` on the file of --apply, and returns its exit status. The program is the
- * one next to the launcher, whichever version the nodes run. It prints its own errors.
- */
+/* Runs 'hive apply' with `options` on the file of --apply, and returns its exit status. The program is the
+ * one next to the launcher, whichever version the nodes run. It prints its own errors. */
 static int run_apply(const struct start *start, const char *const *options)
 {
     struct words words = {0};
@@ -209,21 +199,17 @@ static int application_check(const struct start *start)
     return run_apply(start, (const char *[]){"--check", NULL});
 }
 
-/*
- * Applies the file of --apply to `cluster`, and returns an exit status. Waits until the application is ready,
- * unless a dashboard will show its start.
- */
+/* Applies the file of --apply to `cluster`, and returns an exit status. Waits until the application is ready,
+ * unless a dashboard will show its start. */
 static int application_start(const struct start *start, const char *cluster)
 {
     bool has_view = start->has_top || start->has_tmux;
     return run_apply(start, (const char *[]){"--cluster", cluster, has_view ? NULL : "--wait", NULL});
 }
 
-/*
- * Runs the cluster in a background process, and returns an exit status in both processes. The foreground
+/* Runs the cluster in a background process, and returns an exit status in both processes. The foreground
  * process returns when the cluster is ready, or when what the options run on it has ended, such as hivetop or
- * tmux.
- */
+ * tmux. */
 static int run_detached(const struct start *start, const struct host_list *hosts,
                         struct node_command_options *command, const char *own_name)
 {
@@ -256,10 +242,8 @@ static int run_detached(const struct start *start, const struct host_list *hosts
     return status;
 }
 
-/*
- * Finds the snapshot file of `backup`, and checks that it can be read and has a trusted owner. The first
- * queen checks its content. The caller frees `*snapshot`. Returns 0, or a negative errno and a message.
- */
+/* Finds the snapshot file of `backup`, and checks that it can be read and has a trusted owner. The first
+ * queen checks its content. The caller frees `*snapshot`. Returns 0, or a negative errno and a message. */
 static int check_backup(const char *backup, char **snapshot, struct hive_error *error)
 {
     struct stat status;

@@ -28,10 +28,8 @@ static const char *given_program(const struct start *start, const struct hive_sy
     return option ? *(const char *const *)((const char *)start + option->offset) : NULL;
 }
 
-/*
- * Sets `start->sys` from --system or from a system's own option, or to NULL if neither is given. Returns 0,
- * or -EINVAL and a message.
- */
+/* Sets `start->sys` from --system or from a system's own option, or to NULL if neither is given. Returns 0,
+ * or -EINVAL and a message. */
 static int choose_by_options(struct start *start, struct hive_error *error)
 {
     struct hive_buffer names = {0};
@@ -54,10 +52,8 @@ static int choose_by_options(struct start *start, struct hive_error *error)
     return result;
 }
 
-/*
- * Sets `start->sys` to the system of the named cluster, if that exists. Returns -EINVAL and a message if the
- * options have chosen another system.
- */
+/* Sets `start->sys` to the system of the named cluster, if that exists. Returns -EINVAL and a message if the
+ * options have chosen another system. */
 static int choose_by_cluster(struct start *start, struct hive_error *error)
 {
     struct hive_cluster_file file;
@@ -72,10 +68,8 @@ static int choose_by_cluster(struct start *start, struct hive_error *error)
     return 0;
 }
 
-/*
- * Returns -EINVAL and a message if a given option needs a feature that the chosen system lacks, and otherwise
- * 0.
- */
+/* Returns -EINVAL and a message if a given option needs a feature that the chosen system lacks, and otherwise
+ * 0. */
 static int check_features(const struct start *start, struct hive_error *error)
 {
     const struct {

@@ -20,10 +20,8 @@ const struct hive_option top_verb_options[] = {
     {0},
 };
 
-/*
- * Replaces this process by `program`, which is next to the launcher. Returns an exit status only if that
- * fails.
- */
+/* Replaces this process by `program`, which is next to the launcher. Returns an exit status only if that
+ * fails. */
 static int become(const char *program, const char *option, const char *value)
 {
     struct hive_error error = {0};

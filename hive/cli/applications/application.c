@@ -137,10 +137,8 @@ static int check_dependencies(const struct application *application, const cJSON
     return 0;
 }
 
-/*
- * Returns the position of the first entry from `first` on that entry `at` depends on, or the number of
- * entries if there is none.
- */
+/* Returns the position of the first entry from `first` on that entry `at` depends on, or the number of
+ * entries if there is none. */
 static size_t find_dependency(const struct application *application, size_t at, size_t first)
 {
     while (first < application->count &&
@@ -149,10 +147,8 @@ static size_t find_dependency(const struct application *application, size_t at, 
     return first;
 }
 
-/*
- * Sorts the entries so that each comes after its dependencies, and otherwise keeps the order of the file as
- * far as possible. Fails on a cycle, which shows as a chain with more steps than there are entries.
- */
+/* Sorts the entries so that each comes after its dependencies, and otherwise keeps the order of the file as
+ * far as possible. Fails on a cycle, which shows as a chain with more steps than there are entries. */
 static int sort_entries(struct application *application, struct hive_error *error)
 {
     struct application_entry *entries = application->entries;
@@ -218,10 +214,8 @@ const cJSON *application_program(const cJSON *task)
     return hive_json_find(task, hive_json_has(task, "container") ? "container" : "exec");
 }
 
-/*
- * Returns the published ports of a request or a task, or NULL. A task from a list has no program, and has
- * these ports at its top level.
- */
+/* Returns the published ports of a request or a task, or NULL. A task from a list has no program, and has
+ * these ports at its top level. */
 static const cJSON *published_by(const cJSON *task)
 {
     const cJSON *program = application_program(task);

@@ -23,10 +23,8 @@ static bool is_inherited(const cJSON *directory)
     return cJSON_IsTrue(hive_json_find(directory, "inherited"));
 }
 
-/*
- * Returns true if an entry of GET /data is the data `name` of this application, or would be inherited by it.
- * Data without a generation is from a cluster that does not record owners yet, so only its name counts.
- */
+/* Returns true if an entry of GET /data is the data `name` of this application, or would be inherited by it.
+ * Data without a generation is from a cluster that does not record owners yet, so only its name counts. */
 static bool is_data_of(const cJSON *directory, const char *application, const char *name)
 {
     const char *label = "", *owner = "";
@@ -51,10 +49,8 @@ static const cJSON *find_directory(const cJSON *directories, const char *applica
     return NULL;
 }
 
-/*
- * Prints a note if other applications have data with the same name as that of instance `slot` of the entry.
- * An original that was left behind is not named, since its heir is.
- */
+/* Prints a note if other applications have data with the same name as that of instance `slot` of the entry.
+ * An original that was left behind is not named, since its heir is. */
 static void report_namesakes(const char *application, const char *entry, int slot, const cJSON *directories)
 {
     char name[FSM_DATA_NAME_BYTES];

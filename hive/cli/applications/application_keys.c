@@ -93,10 +93,8 @@ static int read_command(struct reader *reader, const struct field *field, const 
     return read_list(reader, field, node);
 }
 
-/*
- * Sets a variable of the program to `written`. If that is NULL, the variable gets the value that it has in
- * this process, as in Compose.
- */
+/* Sets a variable of the program to `written`. If that is NULL, the variable gets the value that it has in
+ * this process, as in Compose. */
 static int set_variable(struct reader *reader, const char *name, const char *written)
 {
     const char *value = written ? written : getenv(name);
@@ -214,10 +212,8 @@ static bool is_of_check(const struct field *field)
     return field->key && strncmp(field->key, CHECK, strlen(CHECK)) == 0;
 }
 
-/*
- * Returns the key under which the field is written in an entry or, with `is_in_check`, in the entry's
- * "check". Returns NULL if the field has no key there.
- */
+/* Returns the key under which the field is written in an entry or, with `is_in_check`, in the entry's
+ * "check". Returns NULL if the field has no key there. */
 static const char *key_of(const struct field *field, bool is_in_check)
 {
     if (is_in_check)
@@ -328,10 +324,8 @@ static int read_keys(struct reader *reader)
     return check_program(reader, mapping);
 }
 
-/*
- * Adds the number of ports that the entry publishes to `*total`, and fails if that exceeds the limit. A
- * service without instances is not created, so its ports do not count.
- */
+/* Adds the number of ports that the entry publishes to `*total`, and fails if that exceeds the limit. A
+ * service without instances is not created, so its ports do not count. */
 static int count_ports(struct reader *reader, int *total)
 {
     const cJSON *request = reader->entry->request;

@@ -86,10 +86,8 @@ const struct hive_option cli_down_options[] = {
 
 /* ---- the plan ---- */
 
-/*
- * Returns true if a listed task could be the task of an entry: it has a name, and is neither a text, nor an
- * instance of a service, nor a run of a schedule.
- */
+/* Returns true if a listed task could be the task of an entry: it has a name, and is neither a text, nor an
+ * instance of a service, nor a run of a schedule. */
 static bool is_independent(const cJSON *listed)
 {
     struct hive_task task = hive_task_of(listed);
@@ -108,10 +106,8 @@ static bool wants_no_instances(const struct application_entry *entry)
     return entry->is_service && hive_json_find(entry->request, "replicas")->valueint == 0;
 }
 
-/*
- * Fetches the whole document of a listed task into `*task`, which the caller deletes. Sets `*task` to NULL if
- * the task does not belong to the application.
- */
+/* Fetches the whole document of a listed task into `*task`, which the caller deletes. Sets `*task` to NULL if
+ * the task does not belong to the application. */
 static enum hive_exit get_own(const struct apply *apply, const cJSON *listed, cJSON **task)
 {
     struct hive_task fields;
@@ -128,10 +124,8 @@ static enum hive_exit get_own(const struct apply *apply, const cJSON *listed, cJ
     return result;
 }
 
-/*
- * Sorts the cluster's unfinished tasks into the steps, `others` and `foreign`, and counts their published
- * ports. Fails if a service or schedule without an application has the name of an entry.
- */
+/* Sorts the cluster's unfinished tasks into the steps, `others` and `foreign`, and counts their published
+ * ports. Fails if a service or schedule without an application has the name of an entry. */
 static enum hive_exit find_unfinished(struct apply *apply)
 {
     enum hive_exit result;
@@ -190,10 +184,8 @@ static enum hive_exit find_success(const struct apply *apply, const char *name, 
     return result;
 }
 
-/*
- * Changes the entry's request so that $PORT_NAME in its variables keeps the meaning that it has in the
- * program `stored`. Earlier releases have read the same file differently; see released_forms.h.
- */
+/* Changes the entry's request so that $PORT_NAME in its variables keeps the meaning that it has in the
+ * program `stored`. Earlier releases have read the same file differently; see released_forms.h. */
 static void keep_meaning_of_ports(const cJSON *stored, const struct application_entry *entry)
 {
     struct draft draft = {.program = cli_projects_program_of(entry->request)};
@@ -246,10 +238,8 @@ static enum hive_exit plan(const struct apply *apply, const struct application_e
     return result;
 }
 
-/*
- * Plans to run a job that has succeeded again if it depends on data that is newer than the job, or if its own
- * data is gone. Also sets the step's `data_index`.
- */
+/* Plans to run a job that has succeeded again if it depends on data that is newer than the job, or if its own
+ * data is gone. Also sets the step's `data_index`. */
 static enum hive_exit plan_for_data(struct apply *apply, size_t index)
 {
     const struct application_entry *entries = apply->application.entries, *entry = &entries[index];
@@ -272,10 +262,8 @@ static enum hive_exit plan_for_data(struct apply *apply, size_t index)
     return result;
 }
 
-/*
- * Fails if entry `index` needs a published port that another task of the application does not free in time. A
- * port can pass to the entry from a task that is pruned, or that is changed in an earlier step.
- */
+/* Fails if entry `index` needs a published port that another task of the application does not free in time. A
+ * port can pass to the entry from a task that is pruned, or that is changed in an earlier step. */
 static enum hive_exit check_ports(const struct apply *apply, size_t index)
 {
     const struct application_entry *entries = apply->application.entries, *entry = &entries[index];
@@ -301,11 +289,9 @@ static bool follows_job(const struct apply *apply, size_t index)
     return false;
 }
 
-/*
- * Fails if entry `index` needs a port that a task outside the application publishes, or exceeds the cluster's
+/* Fails if entry `index` needs a port that a task outside the application publishes, or exceeds the cluster's
  * limit of ports. The leader would refuse that only after the earlier steps were made. A job among those
- * steps may free the ports, so after such a job only a dry run fails.
- */
+ * steps may free the ports, so after such a job only a dry run fails. */
 static enum hive_exit check_ports_of_cluster(struct apply *apply, size_t index)
 {
     const struct application_entry *entry = &apply->application.entries[index];
@@ -395,10 +381,8 @@ static bool is_late(const struct apply *apply)
     return apply->wait.deadline_ms && hive_clock_monotonic_ms() >= apply->wait.deadline_ms;
 }
 
-/*
- * Waits until no later run is at work on this service or job, unless this run was stuck. Returns
- * HIVE_EXIT_CONFLICT, without a message, if such a run has then taken it over.
- */
+/* Waits until no later run is at work on this service or job, unless this run was stuck. Returns
+ * HIVE_EXIT_CONFLICT, without a message, if such a run has then taken it over. */
 static enum hive_exit await_successor(struct apply *apply, const char *name)
 {
     const cJSON *successor;
@@ -420,10 +404,8 @@ static enum hive_exit await_successor(struct apply *apply, const char *name)
     return result;
 }
 
-/*
- * Gets the right to make one change of this service or job: a later run makes its plan only after that
- * change. Returns HIVE_EXIT_CONFLICT, without a message, if a later run has taken it over.
- */
+/* Gets the right to make one change of this service or job: a later run makes its plan only after that
+ * change. Returns HIVE_EXIT_CONFLICT, without a message, if a later run has taken it over. */
 static enum hive_exit claim(struct apply *apply, const char *name)
 {
     enum hive_exit result;
@@ -435,11 +417,9 @@ static enum hive_exit claim(struct apply *apply, const char *name)
     return result;
 }
 
-/*
- * Leaves an entry to the later run that has taken it over, and makes the step refer to the task that the
+/* Leaves an entry to the later run that has taken it over, and makes the step refer to the task that the
  * entry has now. Fails if this run was stuck, if the later run has failed, or if this run `has_changed` the
- * entry and the later run has undone that.
- */
+ * entry and the later run has undone that. */
 static enum hive_exit give_way(struct apply *apply, const char *name, struct step *step, bool has_changed)
 {
     cJSON *present = NULL;
@@ -616,11 +596,9 @@ static enum hive_exit await_data(const struct apply *apply, const struct applica
     return result;
 }
 
-/*
- * Waits for the condition of the data of the jobs that this run has not started, and fails if any is
+/* Waits for the condition of the data of the jobs that this run has not started, and fails if any is
  * unusable. Neither a schedule nor an unchanged job is started, so nothing else reveals that its data is
- * lost.
- */
+ * lost. */
 static enum hive_exit check_data_of_jobs(const struct apply *apply)
 {
     enum hive_exit result = HIVE_EXIT_OK;
@@ -661,10 +639,8 @@ static void report(struct apply *apply, const char *name, const struct step *ste
     hive_buffer_finish(&text);
 }
 
-/*
- * Posts `body` to /tasks/ID with the suffix `change`, or submits it as a new task if `change` is NULL.
- * Records the resulting id and revision in the step. Frees `body`, which may be NULL.
- */
+/* Posts `body` to /tasks/ID with the suffix `change`, or submits it as a new task if `change` is NULL.
+ * Records the resulting id and revision in the step. Frees `body`, which may be NULL. */
 static enum hive_exit post(struct apply *apply, struct step *step, const char *change, char *body)
 {
     enum hive_exit result;
@@ -739,10 +715,8 @@ static enum hive_exit drop(struct apply *apply, const cJSON *task, enum action a
     return result;
 }
 
-/*
- * Stops or leaves the application's tasks that have no step, as `action` says. The newest comes first, since
- * it may depend on older ones.
- */
+/* Stops or leaves the application's tasks that have no step, as `action` says. The newest comes first, since
+ * it may depend on older ones. */
 static enum hive_exit drop_others(struct apply *apply, enum action action)
 {
     enum hive_exit result = HIVE_EXIT_OK;
@@ -751,10 +725,8 @@ static enum hive_exit drop_others(struct apply *apply, enum action action)
     return result;
 }
 
-/*
- * Stops the tasks that are no longer in the file and publish a port that the entry needs. For example, a
- * service that was renamed cannot run beside its successor.
- */
+/* Stops the tasks that are no longer in the file and publish a port that the entry needs. For example, a
+ * service that was renamed cannot run beside its successor. */
 static enum hive_exit free_ports(struct apply *apply, const struct application_entry *entry)
 {
     enum hive_exit result = HIVE_EXIT_OK;
@@ -793,10 +765,8 @@ static enum hive_exit take_step(struct apply *apply, size_t index)
     return result;
 }
 
-/*
- * Stops the application's jobs in this `state` ("failed" or "lost") that are no longer in the file, or all of
- * them with `is_down`. Until it is stopped, such a job counts as a shortfall (see scheduler/shortfall.h).
- */
+/* Stops the application's jobs in this `state` ("failed" or "lost") that are no longer in the file, or all of
+ * them with `is_down`. Until it is stopped, such a job counts as a shortfall (see scheduler/shortfall.h). */
 static enum hive_exit dismiss_jobs(struct apply *apply, const char *state, bool is_down)
 {
     enum hive_exit result;
@@ -929,10 +899,8 @@ static enum hive_exit stop_unneeded(struct apply *apply)
     return result;
 }
 
-/*
- * Marks the stopping entries that have ended, using one list of the unfinished tasks. If that request fails
- * or the time is up, waits for the entry `awaited` in the usual way instead.
- */
+/* Marks the stopping entries that have ended, using one list of the unfinished tasks. If that request fails
+ * or the time is up, waits for the entry `awaited` in the usual way instead. */
 static enum hive_exit find_ended(struct apply *apply, struct step *awaited)
 {
     enum hive_exit result;

@@ -16,10 +16,8 @@ struct overview {
     int64_t now_ms;
 };
 
-/*
- * Records the task to show for each service and job on a page of GET /tasks. Of the tasks with one name, an
- * unfinished one is shown, or else the newest. Pages are in the order of ids.
- */
+/* Records the task to show for each service and job on a page of GET /tasks. Of the tasks with one name, an
+ * unfinished one is shown, or else the newest. Pages are in the order of ids. */
 static enum hive_exit take_page(cJSON *page, void *context)
 {
     struct overview *overview = context;

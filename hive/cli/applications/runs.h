@@ -27,18 +27,14 @@ struct apply_run {
     bool was_stuck;
 };
 
-/*
- * Gets a number for the run from the leader, and waits until no earlier run is in the middle of a change.
+/* Gets a number for the run from the leader, and waits until no earlier run is in the middle of a change.
  * Takes ownership of `report`, which has the "application", the "names" in its file, the "jobs" for whose end
- * the run will wait, and whether it "prunes".
- */
+ * the run will wait, and whether it "prunes". */
 enum hive_exit run_begin(struct apply_run *run, const struct cli *cli, cJSON *report);
 /* Reports the run's phase to the leader, and stores the answer, which lists the other runs. */
 enum hive_exit run_report(struct apply_run *run, const struct cli *cli, enum run_phase phase);
-/*
- * Reports to the leader that the run is waiting, at most once a second. Call this at each poll of a wait. A
- * failure is ignored, since the wait itself handles an outage.
- */
+/* Reports to the leader that the run is waiting, at most once a second. Call this at each poll of a wait. A
+ * failure is ignored, since the wait itself handles an outage. */
 void run_keep_alive(struct apply_run *run, const struct cli *cli);
 /* Reports the result of the run to the leader, and frees the run's members. */
 void run_finish(struct apply_run *run, const struct cli *cli, enum hive_exit result);

@@ -181,10 +181,8 @@ static int read_node(struct reader *reader, int depth, cJSON **node)
     return result;
 }
 
-/*
- * Reads the only document of the YAML stream into `*root`, and fails if there is none or more than one. Empty
- * documents, as after a last "---", do not count.
- */
+/* Reads the only document of the YAML stream into `*root`, and fails if there is none or more than one. Empty
+ * documents, as after a last "---", do not count. */
 static int read_stream(struct reader *reader, cJSON **root)
 {
     while (advance(reader) == 0) {

@@ -10,10 +10,8 @@
 #define YAML_TREE_VALUES 20000
 #define YAML_TREE_BYTES  (1 << 20)
 
-/*
- * Parses the YAML in `text`, and returns the tree, which the caller deletes. On failure, returns NULL with
- * the message "NAME:LINE: cause".
- */
+/* Parses the YAML in `text`, and returns the tree, which the caller deletes. On failure, returns NULL with
+ * the message "NAME:LINE: cause". */
 cJSON *yaml_tree_parse(const char *name, const char *text, struct hive_error *error);
 
 /* Returns the line of a node, counted from 1. For the value of a key, that is the line of the key. */

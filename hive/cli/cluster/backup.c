@@ -79,10 +79,8 @@ static cJSON *post(const struct cli *cli, const char *path, const char *body, en
     return cli_call_json(cli, call, NULL, status);
 }
 
-/*
- * Requests a certificate as a joining queen does, and returns the answer, which has the authority's key and
- * the cluster's token. In this way any client with the token can make a backup. Returns NULL on failure.
- */
+/* Requests a certificate as a joining queen does, and returns the answer, which has the authority's key and
+ * the cluster's token. In this way any client with the token can make a backup. Returns NULL on failure. */
 static cJSON *request_secrets(const struct cli *cli, const struct hive_join_token *joining,
                               enum hive_exit *status)
 {
@@ -148,10 +146,8 @@ static char *full_name(const char *application, const char *label)
     return strchr(label, '/') ? hive_strdup(label) : hive_format("%s/%s", application, label);
 }
 
-/*
- * Returns a JSON array with an entry for contents.json for each data directory of the cluster that is not
- * being deleted. Returns NULL after an error.
- */
+/* Returns a JSON array with an entry for contents.json for each data directory of the cluster that is not
+ * being deleted. Returns NULL after an error. */
 static cJSON *list_data(const struct cli *cli, enum hive_exit *status)
 {
     cJSON *list = cli_get_pages(cli, "/data?limit=1000", "directories", status);
@@ -170,10 +166,8 @@ static cJSON *list_data(const struct cli *cli, enum hive_exit *status)
     return entries;
 }
 
-/*
- * Saves a snapshot of the cluster into the backup, and lists the data directories to save. The snapshot is
- * taken first, so that no data is older than what the snapshot records, such as a finished migration.
- */
+/* Saves a snapshot of the cluster into the backup, and lists the data directories to save. The snapshot is
+ * taken first, so that no data is older than what the snapshot records, such as a finished migration. */
 static int save_state(struct backup *backup)
 {
     enum hive_exit listed;
@@ -195,10 +189,8 @@ static int save_state(struct backup *backup)
     return status;
 }
 
-/*
- * Returns true if the backup in `directory` was made of the cluster that is being saved. A cluster that was
- * started empty by mistake must not displace the backups of the real one.
- */
+/* Returns true if the backup in `directory` was made of the cluster that is being saved. A cluster that was
+ * started empty by mistake must not displace the backups of the real one. */
 static bool is_of_this_cluster(const struct backup *backup, const char *directory)
 {
     cJSON *contents = backup_folder_read(directory, NULL);
@@ -224,10 +216,8 @@ static const char *find_last_backup(const struct backup *backup, const char *nam
     return found;
 }
 
-/*
- * Moves an entry of contents.json from "data" to "left_out", and reports that. `word` is the name of the data
- * in the message.
- */
+/* Moves an entry of contents.json from "data" to "left_out", and reports that. `word` is the name of the data
+ * in the message. */
 static void leave_out(struct backup *backup, cJSON *entries, cJSON *entry, const char *word)
 {
     cJSON *left_out = cJSON_GetObjectItemCaseSensitive(backup->contents, "left_out");
@@ -259,11 +249,9 @@ static void exclude(struct backup *backup, cJSON *entries, const char *word)
                  *data.error.message ? data.error.message : "it is left out anyway");
 }
 
-/*
- * Checks whether the entry's data is an original that was copied for an heir (see state/data.c), and if so
+/* Checks whether the entry's data is an original that was copied for an heir (see state/data.c), and if so
  * records the heir in the entry. Returns false if it is an original and cannot be saved now. That does not
- * fail the backup, because the service has continued with the heir's copy.
- */
+ * fail the backup, because the service has continued with the heir's copy. */
 static bool check_original(const struct backup *backup, cJSON *entry)
 {
     struct hive_health drone = {0};
@@ -346,10 +334,8 @@ static int save_all(struct backup *backup)
 
 /* ---- the folder ---- */
 
-/*
- * Returns true if --keep must spare the backup `name`, because it is the newest one with data that the new
- * backup leaves out.
- */
+/* Returns true if --keep must spare the backup `name`, because it is the newest one with data that the new
+ * backup leaves out. */
 static bool is_spared(const struct backup *backup, const char *name)
 {
     const cJSON *entry, *entries = hive_json_find(backup->contents, "left_out");
@@ -359,10 +345,8 @@ static bool is_spared(const struct backup *backup, const char *name)
     return false;
 }
 
-/*
- * Deletes this cluster's backups beyond the number that --keep allows. Each is renamed first, so that a
- * partly deleted backup is never taken for a whole one.
- */
+/* Deletes this cluster's backups beyond the number that --keep allows. Each is renamed first, so that a
+ * partly deleted backup is never taken for a whole one. */
 static int delete_old(const struct backup *backup, struct hive_error *error)
 {
     const struct hive_strings *older = &backup->older;
@@ -425,10 +409,8 @@ static int save_into(struct backup *backup)
     return status;
 }
 
-/*
- * Creates the destination folder if necessary, and checks that it is safe to use. A folder that everybody can
- * write to is refused, unless its file system cannot restrict access.
- */
+/* Creates the destination folder if necessary, and checks that it is safe to use. A folder that everybody can
+ * write to is refused, unless its file system cannot restrict access. */
 static int open_folder(const struct backup *backup, struct hive_error *error)
 {
     int result = hive_file_make_directories(backup->folder, 0700, error);

@@ -45,11 +45,9 @@ const struct hive_option cli_wait_options[] = {
     CLI_OPTIONS,
 };
 
-/*
- * Returns true if the drone has answered the leader within the last `age_ms`. The state "healthy" is not
+/* Returns true if the drone has answered the leader within the last `age_ms`. The state "healthy" is not
  * enough, since a dead drone keeps it until it has missed several heartbeats. The leader does not report
- * answers of a drone that belongs to another cluster.
- */
+ * answers of a drone that belongs to another cluster. */
 static bool has_drone_answered(const struct hive_health *leader, const struct hive_drone_health *drone,
                                int64_t age_ms)
 {
@@ -99,11 +97,9 @@ static bool has_caught_up(const struct survey_node *queen, const struct baseline
     return queen->is_answered && queen->health.ready && queen->health.log_applied >= baseline->log_last;
 }
 
-/*
- * Counts the voters that are ready and have caught up with the baseline. The leader knows what a peer has on
+/* Counts the voters that are ready and have caught up with the baseline. The leader knows what a peer has on
  * its disk, and only the peer knows whether it is ready. `status` has an entry for each address of a queen,
- * since the leader may know a queen by another address than the queen itself does.
- */
+ * since the leader may know a queen by another address than the queen itself does. */
 static int64_t count_ready_queens(const struct survey *status, const struct survey_node *leader,
                                   const struct baseline *baseline)
 {
@@ -122,10 +118,8 @@ static int64_t count_ready_queens(const struct survey *status, const struct surv
     return count;
 }
 
-/*
- * Checks once whether the cluster has a leader and enough ready queens and drones. If it does not yet,
- * returns HIVE_EXIT_UNAVAILABLE, and `reason` says what is missing.
- */
+/* Checks once whether the cluster has a leader and enough ready queens and drones. If it does not yet,
+ * returns HIVE_EXIT_UNAVAILABLE, and `reason` says what is missing. */
 static enum hive_exit check_cluster(struct wait *wait, struct hive_error *reason)
 {
     enum hive_exit exit_status = cli_look_up(&wait->cli, reason);

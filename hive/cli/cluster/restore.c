@@ -95,10 +95,8 @@ static int read_contents(struct restore *restore, struct hive_error *error)
     return result;
 }
 
-/*
- * Waits for a leader, and fails if the cluster is the one that was saved. In that cluster, a drone that is
- * merely away would get its old data back.
- */
+/* Waits for a leader, and fails if the cluster is the one that was saved. In that cluster, a drone that is
+ * merely away would get its old data back. */
 static enum hive_exit check_cluster(const struct restore *restore)
 {
     struct cli_seek seek;
@@ -149,10 +147,8 @@ static enum hive_exit add_drones(cJSON *page, void *context)
     return HIVE_EXIT_OK;
 }
 
-/*
- * Returns a score for how well `drone` can replace `former`; higher is better. It counts most that the drone
- * allows what the former one allowed, then that it has its labels, and then its name or address.
- */
+/* Returns a score for how well `drone` can replace `former`; higher is better. It counts most that the drone
+ * allows what the former one allowed, then that it has its labels, and then its name or address. */
 static int likeness(const struct holder *drone, const struct holder *former)
 {
     bool allows_as_much =
@@ -163,10 +159,8 @@ static int likeness(const struct holder *drone, const struct holder *former)
     return 4 * allows_as_much + 2 * has_labels + is_namesake;
 }
 
-/*
- * Chooses a target drone for each entry that has none yet, if the best drone reaches `least_likeness`. Data
- * that shared a drone does so again, and other data is spread over equally good drones.
- */
+/* Chooses a target drone for each entry that has none yet, if the best drone reaches `least_likeness`. Data
+ * that shared a drone does so again, and other data is spread over equally good drones. */
 static void assign(struct restore *restore, int least_likeness)
 {
     for (struct entry *entry = restore->entries; entry < restore->entries + restore->count; entry++) {
@@ -209,10 +203,8 @@ static bool is_healthy(const struct restore *restore, const char *address)
     return false;
 }
 
-/*
- * Gets the cluster's record of the entry's data. If the data's drone is healthy but has not yet reported its
- * directories to the leader, waits for that report. Prints any error.
- */
+/* Gets the cluster's record of the entry's data. If the data's drone is healthy but has not yet reported its
+ * directories to the leader, waits for that report. Prints any error. */
 static enum hive_exit look_up(const struct restore *restore, const struct entry *entry,
                               struct data_record *record)
 {
@@ -240,11 +232,9 @@ struct choice {
     char *command;
 };
 
-/*
- * Fails if a page of GET /data shows a copy of the data that another cluster has used. That may be the saved
+/* Fails if a page of GET /data shows a copy of the data that another cluster has used. That may be the saved
  * cluster, which has moved the data after the backup, or one that was restored from an older backup.
- * Generations cannot tell which, so the message names both choices.
- */
+ * Generations cannot tell which, so the message names both choices. */
 static enum hive_exit refuse_other_copy(cJSON *page, void *context)
 {
     const struct choice *choice = context;

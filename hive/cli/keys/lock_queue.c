@@ -1,8 +1,6 @@
-/*
- * A ticket is a key hive/waiters/DIGEST/RANDOM. Tickets are ordered by the ids of their leases, which are log
+/* A ticket is a key hive/waiters/DIGEST/RANDOM. Tickets are ordered by the ids of their leases, which are log
  * indexes. DIGEST is a hash of the lock's key, since that key may contain slashes and may already have the
- * greatest allowed length.
- */
+ * greatest allowed length. */
 #include "cli/keys/lock_queue.h"
 
 #include <inttypes.h>
@@ -119,10 +117,8 @@ enum hive_exit lock_queue_read(struct lock_queue *queue, int64_t timeout_ms, str
     return exit_status;
 }
 
-/*
- * Sends a request that writes, renews or deletes a ticket, and returns true if it succeeds. Frees `path`. All
- * these requests are safe to repeat.
- */
+/* Sends a request that writes, renews or deletes a ticket, and returns true if it succeeds. Frees `path`. All
+ * these requests are safe to repeat. */
 static bool change(const struct lock_queue *queue, struct hive_call call, char *path)
 {
     struct hive_answer answer;

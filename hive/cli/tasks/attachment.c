@@ -63,10 +63,8 @@ static void read_part(struct cli_attachment *attachment)
     attachment->has_part = part->size || attachment->has_ended;
 }
 
-/*
- * Returns the JSON body of the next request, with the pending part of the input if there is one. Input can
- * contain secrets, so it is encrypted with `key` unless that is empty. The caller frees the body.
- */
+/* Returns the JSON body of the next request, with the pending part of the input if there is one. Input can
+ * contain secrets, so it is encrypted with `key` unless that is empty. The caller frees the body. */
 static char *build_body(const struct cli_attachment *attachment, const char *key)
 {
     struct hive_buffer body = {0}, sealed = {0};

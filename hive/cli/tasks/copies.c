@@ -58,10 +58,10 @@ static void set_project(cJSON *program, const struct project *project)
     cJSON_AddStringToObject(program, "project", project->id);
 }
 
-/*
- * Builds a new project from the listing of `loaded`, which the caller has changed, and gives it to the
- * program. The listing is moved out of `loaded`. `recipe` and `small` are as for cli_projects_keep().
- */
+/* Builds a project in memory from the changed listing of `loaded`, and puts its id into the JSON `program` in
+ * place of the former files. It fetches contents from the cluster if necessary, and moves the listing out of
+ * `loaded`. The project is kept together with `recipe`, a text that identifies its sources, and `small`, the
+ * same files as a JSON array or NULL. Returns 0, or a negative errno and a message. */
 static int rebuild(const struct cli *cli, cJSON *program, struct project *loaded, const char *recipe,
                    const cJSON *small, struct hive_error *error)
 {
@@ -110,10 +110,8 @@ const struct project_entry *cli_copies_find_loss(const struct listing *listing)
     return NULL;
 }
 
-/*
- * Reads the local files that `entries` name, and returns the array "files" that the program would have with
- * them. Returns NULL if they cannot be read or do not fit into the description.
- */
+/* Reads the local files that `entries` name, and returns the array "files" that the program would have with
+ * them. Returns NULL if they cannot be read or do not fit into the description. */
 static cJSON *read_small_files(const cJSON *program, const char *base, const struct hive_strings *entries)
 {
     cJSON *trial = cJSON_Duplicate(program, true);
@@ -159,11 +157,9 @@ static const char *find_link(const struct listing *listing, bool (*is_wanted)(co
     return NULL;
 }
 
-/*
- * Scans the sources of `request`, and adds their files to the program: to its description if nothing is lost
+/* Scans the sources of `request`, and adds their files to the program: to its description if nothing is lost
  * by that, and otherwise as a project. `small` is the array "files" for the description, or NULL if the files
- * do not fit there.
- */
+ * do not fit there. */
 static int add_sources(const struct cli *cli, cJSON *program, struct scan_request *request,
                        const cJSON *small, const char *recipe, size_t *culprit, struct hive_error *error)
 {

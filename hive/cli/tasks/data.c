@@ -1,7 +1,5 @@
-/*
- * hive data: dispatches the actions, and implements the simple ones: list, delete, abandon, adopt and
- * confirm. state/data.c explains the data of services.
- */
+/* hive data: dispatches the actions, and implements the simple ones: list, delete, abandon, adopt and
+ * confirm. state/data.c explains the data of services. */
 #include <errno.h>
 
 #include "base/drone_label.h"
@@ -132,10 +130,8 @@ static enum hive_exit print_adopted(const cJSON *json)
     return HIVE_EXIT_OK;
 }
 
-/*
- * Returns the name of the data directory in `word`, which is that name or a path as 'hive data' shows it. The
- * caller frees the name.
- */
+/* Returns the name of the data directory in `word`, which is that name or a path as 'hive data' shows it. The
+ * caller frees the name. */
 static char *directory_in(const char *word)
 {
     static const char folder[] = DRONE_STORE_FOLDER "/";

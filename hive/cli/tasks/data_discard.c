@@ -66,10 +66,8 @@ static bool is_in(const struct data_record *record, const char *condition)
     return strcmp(record->condition, condition) == 0;
 }
 
-/*
- * Fails if the copy must not be discarded: while its data is on hold or, without --force, if the copy may
- * have files that the current one lacks.
- */
+/* Fails if the copy must not be discarded: while its data is on hold or, without --force, if the copy may
+ * have files that the current one lacks. */
 static enum hive_exit check(struct data_hold *hold, const struct search *search, bool is_forced)
 {
     const struct data_record *copy = &search->copy;

@@ -52,10 +52,8 @@ static enum hive_exit pause_briefly(struct data_hold *hold)
     return data_hold_status(data_pause(hold->signals, POLL_MS, &hold->error));
 }
 
-/*
- * Sends a request for /data/NAME with the suffix `action` to the leader, and reads the answer into `record`.
- * The request is a POST if there is a `body`, and otherwise a GET. Any thread may call this.
- */
+/* Sends a request for /data/NAME with the suffix `action` to the leader, and reads the answer into `record`.
+ * The request is a POST if there is a `body`, and otherwise a GET. Any thread may call this. */
 static enum hive_exit request(const struct data_hold *hold, const char *action, const char *body,
                               struct data_record *record, struct hive_error *error)
 {
@@ -133,10 +131,8 @@ enum hive_exit data_hold_await_confirmed(struct data_hold *hold)
 
 /* ---- holding ---- */
 
-/*
- * Sends a request that takes, renews or releases the hold, with the progress and the target of a move. The
- * leader refuses to hold the data for a target drone that it has lost.
- */
+/* Sends a request that takes, renews or releases the hold, with the progress and the target of a move. The
+ * leader refuses to hold the data for a target drone that it has lost. */
 static enum hive_exit request_hold(struct data_hold *hold, const char *body, bool is_release,
                                    struct data_record *record, struct hive_error *error)
 {
@@ -212,10 +208,8 @@ static enum hive_exit explain_conflict(struct data_hold *hold, enum hive_exit st
     return status;
 }
 
-/*
- * The generation is checked by a last renewal, and not by the release itself: a release that is sent again
- * after a lost answer can find the instance running already.
- */
+/* The generation is checked by a last renewal, and not by the release itself: a release that is sent again
+ * after a lost answer can find the instance running already. */
 enum hive_exit data_hold_release(struct data_hold *hold)
 {
     stop_renewing(hold);

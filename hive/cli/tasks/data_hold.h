@@ -1,10 +1,8 @@
-/*
- * The requests to the leader that move, save and restore need. They look up where data is, put it on hold,
+/* The requests to the leader that move, save and restore need. They look up where data is, put it on hold,
  * and switch it to another copy. While data is on hold, the leader stops its instance and starts no other, so
  * that the files can be copied. state/data.c explains the terms.
  *
- * Functions that return an exit status print nothing, and set the hold's `error`. Thread: main.
- */
+ * Functions that return an exit status print nothing, and set the hold's `error`. Thread: main. */
 #ifndef CLI_TASKS_DATA_HOLD_H
 #define CLI_TASKS_DATA_HOLD_H
 
@@ -37,10 +35,8 @@ struct data_hold {
     /* The leader's last answer; zeros if there is no such data. */
     struct data_record record;
     struct hive_error error;
-    /*
-     * The generation that the switch has set, or 0. Until a start raises the generation, a running program
-     * still uses the previous copy.
-     */
+    /* The generation that the switch has set, or 0. Until a start raises the generation, a running program
+     * still uses the previous copy. */
     uint64_t switched_generation;
 
     /* True if the switch only puts an original back, and does not choose it over its heir. */
@@ -51,21 +47,16 @@ struct data_hold {
     uint64_t generation;
     pthread_t renewer;
     atomic_bool is_ending;
-    /*
-     * True if copying has made progress since the last renewal. The next renewal reports that to the leader.
-     */
+    /* True if copying has made progress since the last renewal. The next renewal reports that to the
+     * leader. */
     atomic_bool has_advanced;
 };
 
-/*
- * Prepares `hold` for the data `name`, without sending a request. Blocks the signals that end the program, so
- * that the hold can be released first.
- */
+/* Prepares `hold` for the data `name`, without sending a request. Blocks the signals that end the program, so
+ * that the hold can be released first. */
 void data_hold_init(struct data_hold *hold, const struct cli *cli, const char *name);
-/*
- * Prints the error if `status` is a failure, releases the data if it is still on hold, and returns the exit
- * status of the verb.
- */
+/* Prints the error if `status` is a failure, releases the data if it is still on hold, and returns the exit
+ * status of the verb. */
 int data_hold_finish(struct data_hold *hold, enum hive_exit status);
 
 /* Converts the result of a function of data_link.h to an exit status. */
@@ -73,39 +64,27 @@ enum hive_exit data_hold_status(int result);
 
 /* Gets the leader's record of the data into `hold->record`. */
 enum hive_exit data_hold_look_up(struct data_hold *hold);
-/*
- * Looks the data up repeatedly until the leader sees its current copy on the drone. Fails if that does not
- * happen within --timeout.
- */
+/* Looks the data up repeatedly until the leader sees its current copy on the drone. Fails if that does not
+ * happen within --timeout. */
 enum hive_exit data_hold_await_current(struct data_hold *hold);
-/*
- * Waits after a switch until the drone has marked the new copy as the current one, and the leader has seen
- * that. Returns HIVE_EXIT_PENDING if that cannot be confirmed within --timeout.
- */
+/* Waits after a switch until the drone has marked the new copy as the current one, and the leader has seen
+ * that. Returns HIVE_EXIT_PENDING if that cannot be confirmed within --timeout. */
 enum hive_exit data_hold_await_confirmed(struct data_hold *hold);
 
-/*
- * Puts the data on hold, which stops its instance, and waits until the instance has ended. The transfer
+/* Puts the data on hold, which stops its instance, and waits until the instance has ended. The transfer
  * `waiting`, which may be NULL, is kept alive meanwhile. A thread renews the hold, so the hold expires if
- * this process dies.
- */
+ * this process dies. */
 enum hive_exit data_hold_take(struct data_hold *hold, struct data_link *waiting);
-/*
- * Ends the hold, so that the instance can start again. Fails if the data may have been used since
- * data_hold_take().
- */
+/* Ends the hold, so that the instance can start again. Fails if the data may have been used since
+ * data_hold_take(). */
 enum hive_exit data_hold_release(struct data_hold *hold);
 
-/*
- * Makes the copy at `site` the current one, and waits until the leader has seen it. If the data is on hold,
- * this ends the hold, and fails if the data may have been used since data_hold_take().
- */
+/* Makes the copy at `site` the current one, and waits until the leader has seen it. If the data is on hold,
+ * this ends the hold, and fails if the data may have been used since data_hold_take(). */
 enum hive_exit data_hold_switch(struct data_hold *hold, const struct data_site *site);
-/*
- * Undoes the switch of a move whose target drone is away (`is_stranded` in the record). Nothing has started
+/* Undoes the switch of a move whose target drone is away (`is_stranded` in the record). Nothing has started
  * on the new copy, so the copy at `source` becomes current again. The move has failed, so this never returns
- * HIVE_EXIT_OK.
- */
+ * HIVE_EXIT_OK. */
 enum hive_exit data_hold_switch_back(struct data_hold *hold, const struct data_site *source);
 /* Waits for up to --timeout until the instance that uses the data has started, if there is one. */
 enum hive_exit data_hold_await_start(struct data_hold *hold);
@@ -115,10 +94,8 @@ enum hive_exit data_hold_await_start(struct data_hold *hold);
 /* Sets `site->directory` to a new name for a copy: the data's name, a hyphen, `mark` and random digits. */
 void data_hold_name_copy(const struct data_hold *hold, const char *mark, struct data_site *site);
 
-/*
- * Prints the result of the verb: an object with --json, and otherwise `sentence`. Frees `sentence`. `link` is
- * the transfer that was made, or NULL.
- */
+/* Prints the result of the verb: an object with --json, and otherwise `sentence`. Frees `sentence`. `link` is
+ * the transfer that was made, or NULL. */
 void data_hold_report(const struct data_hold *hold, const struct data_link *link, char *sentence);
 
 #endif

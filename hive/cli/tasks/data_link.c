@@ -89,10 +89,8 @@ static void find_key(const struct data_link *link, char key[HIVE_TOKEN_BYTES])
         hive_drone_key(link->cli->target.token, link->site.drone_name, key);
 }
 
-/*
- * Lets the client's request make progress for up to `timeout_ms`. Returns false if the client has no request
- * or the link has failed, so that there is nothing more to wait for.
- */
+/* Lets the client's request make progress for up to `timeout_ms`. Returns false if the client has no request
+ * or the link has failed, so that there is nothing more to wait for. */
 static bool advance(struct data_link *link, struct hive_http_client *client, int timeout_ms)
 {
     struct pollfd signal = {.fd = link->signals, .events = POLLIN};
@@ -106,10 +104,8 @@ static bool advance(struct data_link *link, struct hive_http_client *client, int
     return !link->result;
 }
 
-/*
- * Prepares a request to the drone on the idle client, waits for the answer to the previous request, and
- * returns that client. The request is sent when the caller advances the client. Frees `path`.
- */
+/* Prepares a request to the drone on the idle client, waits for the answer to the previous request, and
+ * returns that client. The request is sent when the caller advances the client. Frees `path`. */
 static struct hive_http_client *start(struct data_link *link, struct hive_http_request request, char *path,
                                       hive_http_done *done)
 {

@@ -1,8 +1,6 @@
-/*
- * A link is the client's end of a transfer of data to or from a drone. All bytes pass through the client,
+/* A link is the client's end of a transfer of data to or from a drone. All bytes pass through the client,
  * since one drone has no key for another. Functions return 0, or a negative errno and a message. They return
- * -EINTR after a signal. Thread: main.
- */
+ * -EINTR after a signal. Thread: main. */
 #ifndef CLI_TASKS_DATA_LINK_H
 #define CLI_TASKS_DATA_LINK_H
 
@@ -44,10 +42,8 @@ struct data_link {
     struct hive_error error;
 };
 
-/*
- * Begins a transfer of the data with this full name, and waits until the drone is ready to copy. The drone
- * receives the data if `is_incoming` is set, and otherwise sends it.
- */
+/* Begins a transfer of the data with this full name, and waits until the drone is ready to copy. The drone
+ * receives the data if `is_incoming` is set, and otherwise sends it. */
 int data_link_open(struct data_link *link, const char *name, bool is_incoming, struct hive_error *error);
 /* Frees the link, and cancels its transfer on the drone unless the transfer has ended. */
 void data_link_finish(struct data_link *link);
@@ -60,17 +56,14 @@ typedef int data_sink(void *context, const void *data, size_t bytes, struct hive
 /* Passes the whole archive from the drone to `sink`, and waits until the drone confirms the transfer. */
 int data_link_read(struct data_link *link, data_sink *sink, void *context, struct hive_error *error);
 
-/*
- * Sends the next bytes of an archive to the drone. This is a data_sink whose `context` is an incoming link.
- */
+/* Sends the next bytes of an archive to the drone. This is a data_sink whose `context` is an incoming
+ * link. */
 int data_link_write(void *context, const void *data, size_t bytes, struct hive_error *error);
 /* Sends the rest of an incoming archive, and waits until the drone has verified and synced the files. */
 int data_link_commit(struct data_link *link, struct hive_error *error);
 
-/*
- * Has the drone delete the directory of the link's site, if the copy there has this generation or
- * `generation` is NULL. The link need not be open.
- */
+/* Has the drone delete the directory of the link's site, if the copy there has this generation or
+ * `generation` is NULL. The link need not be open. */
 int data_link_delete(struct data_link *link, const uint64_t *generation, struct hive_error *error);
 
 /* Sleeps for `pause_ms` and returns 0. Returns -EINTR as soon as the descriptor `signals` has a signal. */

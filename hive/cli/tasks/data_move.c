@@ -1,10 +1,8 @@
-/*
- * hive data move: puts the data on hold, copies and verifies it, switches to the copy, and deletes the
+/* hive data move: puts the data on hold, copies and verifies it, switches to the copy, and deletes the
  * source. The switch is one entry of the log, so there is one current copy wherever this is interrupted.
  *
  * The name of the new directory is NAME-m, followed by a digest of its source, the source's generation and
- * random digits. By that name, a repeated command recognizes what an interrupted one has left.
- */
+ * random digits. By that name, a repeated command recognizes what an interrupted one has left. */
 #include <errno.h>
 #include <inttypes.h>
 
@@ -34,10 +32,8 @@ static const char *find_mark(const struct data_site *site)
     return is_moved ? hyphen + 1 : NULL;
 }
 
-/*
- * Returns true if `copy` is left over from the move that created the current copy. That holds for the source
- * of the move if it was not used again, and for unused other copies of that source.
- */
+/* Returns true if `copy` is left over from the move that created the current copy. That holds for the source
+ * of the move if it was not used again, and for unused other copies of that source. */
 static bool is_left_over(const struct data_record *current, const struct data_record *copy)
 {
     const char *mark = find_mark(&current->site), *other = find_mark(&copy->site);
@@ -79,10 +75,8 @@ static enum hive_exit delete_leftovers(cJSON *page, void *context)
     return HIVE_EXIT_OK;
 }
 
-/*
- * Names the new directory, and opens the transfer to the target drone. This is done before the instance is
- * stopped, so that it keeps running if the drone cannot take the data.
- */
+/* Names the new directory, and opens the transfer to the target drone. This is done before the instance is
+ * stopped, so that it keeps running if the drone cannot take the data. */
 static enum hive_exit open_target(struct data_hold *hold, struct data_link *target)
 {
     char origin[ORIGIN_BYTES + 1];
@@ -122,10 +116,8 @@ static enum hive_exit move(struct data_hold *hold, struct data_link *target)
     if (!status)
         status = data_hold_take(hold, target);
     const struct data_site source = hold->record.site;
-    /*
-     * The source is deleted only at this generation, since a user may adopt it again before then. An unmarked
-     * source is about to get a generation, so it is deleted at any.
-     */
+    /* The source is deleted only at this generation, since a user may adopt it again before then. An unmarked
+     * source is about to get a generation, so it is deleted at any. */
     const uint64_t generation =
         strcmp(hold->record.condition, "current") == 0 ? hold->record.copy_generation : 0;
     if (!status)

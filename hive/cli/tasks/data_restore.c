@@ -108,10 +108,8 @@ int data_archive_restore(const struct cli *cli, const struct data_archive *archi
     return data_hold_finish(&hold, status);
 }
 
-/*
- * Returns true if `entry` is the original of `other`. Both are entries of a backup's contents.json, and may
- * be NULL. A backup of 1.4.0 does not record heirs, but an heir has the higher generation.
- */
+/* Returns true if `entry` is the original of `other`. Both are entries of a backup's contents.json, and may
+ * be NULL. A backup of 1.4.0 does not record heirs, but an heir has the higher generation. */
 static bool is_original_of(const cJSON *entry, const cJSON *other)
 {
     if (hive_json_has(entry, "copied_for") || hive_json_has(other, "copied_for"))
@@ -120,14 +118,12 @@ static bool is_original_of(const cJSON *entry, const cJSON *other)
            cJSON_GetNumberValue(hive_json_find(other, "least_generation"));
 }
 
-/*
- * Finds the right file for a restore from a file such as BACKUP/db.1.tar. That file has the data of /db.1,
+/* Finds the right file for a restore from a file such as BACKUP/db.1.tar. That file has the data of /db.1,
  * which may be an original that its service had left behind (see state/data.c).
  *
  * If db.1 now means the heir of that original, `*path` is set to the heir's file, and the caller frees it.
  * Otherwise an original is refused, since the user may want either its files or those of its heir. With a
- * full name, the file that was given is always used.
- */
+ * full name, the file that was given is always used. */
 static enum hive_exit choose_file(const struct cli *cli, const struct data_archive *archive, char **path)
 {
     struct data_hold data = {.cli = cli, .name = archive->name};

@@ -1,7 +1,5 @@
-/*
- * hive data save: writes the data of an instance to a tar file. The file gets its final name only when it is
- * complete, and the data is known not to have been used meanwhile.
- */
+/* hive data save: writes the data of an instance to a tar file. The file gets its final name only when it is
+ * complete, and the data is known not to have been used meanwhile. */
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -56,11 +54,9 @@ static enum hive_exit open_file(struct output *output, struct hive_error *error)
     return output->file < 0 ? data_hold_status(fail_to_write(output, -errno, error)) : HIVE_EXIT_OK;
 }
 
-/*
- * Writes bytes to the output. If the output has no room for `wait_ms` (-1 for no limit), the remaining bytes
+/* Writes bytes to the output. If the output has no room for `wait_ms` (-1 for no limit), the remaining bytes
  * are appended to `output->rest`. A pipe gets no more at once than it has room for, so that a signal can end
- * the wait for its reader.
- */
+ * the wait for its reader. */
 static int write_or_keep(struct output *output, const char *data, size_t bytes, int wait_ms,
                          struct hive_error *error)
 {
@@ -107,10 +103,8 @@ static int keep_file(struct output *output, const struct data_archive *archive, 
     return result ? fail_to_write(output, result, error) : hive_file_sync_parent(output->target, error);
 }
 
-/*
- * Fetches the task that uses the data, and returns its JSON, which the caller deletes, or NULL if that fails
- * or there is none. `task` is filled in and points into the JSON.
- */
+/* Fetches the task that uses the data, and returns its JSON, which the caller deletes, or NULL if that fails
+ * or there is none. `task` is filled in and points into the JSON. */
 static cJSON *get_user(const struct data_hold *hold, struct hive_task *task)
 {
     struct cli cli = *hold->cli;
@@ -122,10 +116,8 @@ static cJSON *get_user(const struct data_hold *hold, struct hive_task *task)
     return json;
 }
 
-/*
- * Returns true if a service instance runs on the data and does not keep failing. After the save, such an
- * instance is expected to start again.
- */
+/* Returns true if a service instance runs on the data and does not keep failing. After the save, such an
+ * instance is expected to start again. */
 static bool is_working(const struct data_hold *hold)
 {
     struct hive_task task;
@@ -142,10 +134,8 @@ static int64_t start_timeout_ms(const cJSON *task)
     return cJSON_IsNumber(seconds) ? (int64_t)(seconds->valuedouble * 1000) : HIVE_CHECK_START_MS;
 }
 
-/*
- * Waits until the instance runs again after a save, and returns HIVE_EXIT_INCOMPLETE if it does not. An
- * instance that is assigned to its drone gets its start timeout in addition to --timeout.
- */
+/* Waits until the instance runs again after a save, and returns HIVE_EXIT_INCOMPLETE if it does not. An
+ * instance that is assigned to its drone gets its start timeout in addition to --timeout. */
 static enum hive_exit await_restart(struct data_hold *hold)
 {
     int64_t end_ms = hive_clock_monotonic_ms() + hold->cli->timeout_ms, start_ms = 0;

@@ -1,7 +1,5 @@
-/*
- * The actions move, save, restore and discard of 'hive data'. The functions take their arguments from `cli`,
- * print their errors, and return the exit status.
- */
+/* The actions move, save, restore and discard of 'hive data'. The functions take their arguments from `cli`,
+ * print their errors, and return the exit status. */
 #ifndef CLI_TASKS_DATA_TRANSFERS_H
 #define CLI_TASKS_DATA_TRANSFERS_H
 
@@ -19,10 +17,8 @@ struct data_archive {
     const char *name, *path;
     /* True if this is part of a whole backup or restore, so that only errors are printed. */
     bool is_silent;
-    /*
-     * Where the saved data was, and the size of its archive. For a restore, `site` names the destination
-     * drone, or is empty for the drone that has the data.
-     */
+    /* Where the saved data was, and the size of its archive. For a restore, `site` names the destination
+     * drone, or is empty for the drone that has the data. */
     struct data_site site;
     uint64_t bytes;
     /* Set by a save: a copy of this generation or a later one has all that was saved. */
@@ -31,10 +27,8 @@ struct data_archive {
     bool is_absent;
 };
 
-/*
- * Saves the data to the archive, and stops its instance meanwhile. Returns an exit status, which is
- * HIVE_EXIT_INCOMPLETE if the file is saved but the instance has not started again.
- */
+/* Saves the data to the archive, and stops its instance meanwhile. Returns an exit status, which is
+ * HIVE_EXIT_INCOMPLETE if the file is saved but the instance has not started again. */
 int data_archive_save(const struct cli *cli, struct data_archive *archive, bool may_replace);
 int data_archive_restore(const struct cli *cli, const struct data_archive *archive);
 

@@ -27,10 +27,8 @@ static const char *text_of(const cJSON *object, const char *name)
     return cli_or_dash(cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(object, name)));
 }
 
-/*
- * Adds the cells with a port's name, published address and endpoints to the current row of a service. `port`
- * is NULL if the service has no port.
- */
+/* Adds the cells with a port's name, published address and endpoints to the current row of a service. `port`
+ * is NULL if the service has no port. */
 static void add_port(struct cli_table *table, const cJSON *service, const cJSON *port)
 {
     struct hive_buffer addresses = {0};

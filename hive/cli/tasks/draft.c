@@ -204,10 +204,8 @@ static int set_flag(struct draft *draft, const struct field *field, const char *
     return is_set ? put(parent_of(draft, field), field->name, cJSON_CreateTrue()) : 0;
 }
 
-/*
- * Sets a field of text or choices, and refuses an empty text. An unknown choice is stored as it is, since the
- * check of the whole program reports it with the valid choices.
- */
+/* Sets a field of text or choices, and refuses an empty text. An unknown choice is stored as it is, since the
+ * check of the whole program reports it with the valid choices. */
 static int set_text(struct draft *draft, const struct field *field, const char *text,
                     struct hive_error *error)
 {

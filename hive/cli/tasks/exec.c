@@ -27,10 +27,8 @@ const struct hive_option cli_exec_options[] = {
     {0},
 };
 
-/*
- * Returns how suitable the task is for running a command in it: higher is better, and 0 means that it cannot
- * take one. A task that is not ready can, so that the user can find out why it is not.
- */
+/* Returns how suitable the task is for running a command in it: higher is better, and 0 means that it cannot
+ * take one. A task that is not ready can, so that the user can find out why it is not. */
 static int rank_of(const struct hive_task *task)
 {
     if (!task->has_started || task->is_stopping || task->is_unreachable || !*task->drone_name)
@@ -38,10 +36,8 @@ static int rank_of(const struct hive_task *task)
     return 1 + 4 * hive_task_is(task, "running") + 2 * !task->is_unhealthy + !task->is_superseded;
 }
 
-/*
- * Replaces the id of a service or schedule by that of its best instance or run, the oldest among equals.
- * Fails with a message if no program runs.
- */
+/* Replaces the id of a service or schedule by that of its best instance or run, the oldest among equals.
+ * Fails with a message if no program runs. */
 static enum hive_exit choose(const struct cli *cli, char id[HIVE_ID_BYTES])
 {
     enum hive_exit result;
@@ -63,10 +59,8 @@ static enum hive_exit choose(const struct cli *cli, char id[HIVE_ID_BYTES])
     return result;
 }
 
-/*
- * Returns the protocol version of the task's drone. If the drone does not answer, returns the first version
- * that has commands, so that the session goes ahead and reports the failure.
- */
+/* Returns the protocol version of the task's drone. If the drone does not answer, returns the first version
+ * that has commands, so that the session goes ahead and reports the failure. */
 static int find_protocol(const struct hive_task *task, const char *key, int64_t timeout_ms)
 {
     struct hive_http_response response;

@@ -1,8 +1,6 @@
-/*
- * Three requests can be under way, each on its own channel: one reads output, one writes input, and one is
+/* Three requests can be under way, each on its own channel: one reads output, one writes input, and one is
  * for control (the start, signals and the window size). Each is repeated until the drone reports it as
- * served. Nothing blocks, so a slow reader of the output delays neither input nor signals.
- */
+ * served. Nothing blocks, so a slow reader of the output delays neither input nor signals. */
 #include "cli/tasks/exec_session.h"
 
 #include <errno.h>
@@ -50,10 +48,8 @@ struct session {
 
 /* ---- requests ---- */
 
-/*
- * Returns a request body with `json` encrypted by the drone's key, since commands and input can contain
- * secrets. Deletes `json`. The caller frees the body.
- */
+/* Returns a request body with `json` encrypted by the drone's key, since commands and input can contain
+ * secrets. Deletes `json`. The caller frees the body. */
 static char *seal(const struct session *session, cJSON *json)
 {
     struct hive_buffer body = {0};
@@ -233,10 +229,8 @@ static void print_output(struct session *session, int descriptor)
         hive_buffer_consume(output, done);
 }
 
-/*
- * Handles the pending signals. The first SIGINT is passed on to the command once that has started, and
- * SIGWINCH makes the new window size be sent. All other signals end the session.
- */
+/* Handles the pending signals. The first SIGINT is passed on to the command once that has started, and
+ * SIGWINCH makes the new window size be sent. All other signals end the session. */
 static void take_signals(struct session *session)
 {
     struct signalfd_siginfo info;
@@ -270,10 +264,8 @@ static void exchange(struct session *session)
     }
 }
 
-/*
- * Runs the session with the local terminal in raw mode, so that all keys, also Ctrl-C, go to the command's
- * terminal. Restores `modes` afterwards.
- */
+/* Runs the session with the local terminal in raw mode, so that all keys, also Ctrl-C, go to the command's
+ * terminal. Restores `modes` afterwards. */
 static void exchange_in_raw_mode(struct session *session, const struct termios *modes)
 {
     struct termios raw = *modes;

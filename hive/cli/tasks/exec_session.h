@@ -16,10 +16,8 @@ struct exec_target {
     int64_t timeout_ms;
 };
 
-/*
- * Runs the command on the drone, and relays its input, output and signals until it ends. Returns the exit
- * status of the command, or CLI_NO_RESULT after printing an error.
- */
+/* Runs the command on the drone, and relays its input, output and signals until it ends. Returns the exit
+ * status of the command, or CLI_NO_RESULT after printing an error. */
 int exec_session_run(const struct exec_target *target);
 
 #endif

@@ -1,7 +1,5 @@
-/*
- * The output only adds to an error that was printed already, so it is read with a short timeout, and a
- * failure to read it is ignored.
- */
+/* The output only adds to an error that was printed already, so it is read with a short timeout, and a
+ * failure to read it is ignored. */
 #include "cli/tasks/failure.h"
 
 #include <sys/param.h>

@@ -4,10 +4,8 @@
 
 #include "cli/tasks/task.h"
 
-/*
- * Prints to standard error the last lines of output of the task's latest attempt that has ended. Prints
- * nothing if they cannot be read.
- */
+/* Prints to standard error the last lines of output of the task's latest attempt that has ended. Prints
+ * nothing if they cannot be read. */
 void cli_failure_print_output(const struct cli *cli, const char *id);
 
 /* Prints the last lines of output of the service's instance of this revision that has failed most often. */

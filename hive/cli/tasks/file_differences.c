@@ -17,10 +17,8 @@ struct differences {
     size_t count;
 };
 
-/*
- * Appends `line` to the differences, and frees it. A path can have any bytes but JSON cannot, so in a line
- * that is not UTF-8, bytes outside ASCII become '?'.
- */
+/* Appends `line` to the differences, and frees it. A path can have any bytes but JSON cannot, so in a line
+ * that is not UTF-8, bytes outside ASCII become '?'. */
 static void add_line(struct differences *found, char *line)
 {
     bool is_text = hive_is_utf8(line, strlen(line));
@@ -46,10 +44,8 @@ static void add_entry(struct differences *found, char sign, const struct project
     add(found, change, entry->path);
 }
 
-/*
- * Records an entry that only one listing has as one difference, together with all entries below it. Returns
- * the position after those entries.
- */
+/* Records an entry that only one listing has as one difference, together with all entries below it. Returns
+ * the position after those entries. */
 static size_t add_tree(struct differences *found, char sign, const struct listing *listing, size_t number)
 {
     size_t end = listing_skip(listing, number);

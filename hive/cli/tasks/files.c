@@ -9,7 +9,8 @@
 #include "hive/file.h"
 #include "hive/memory.h"
 
-/* Adds "content" to the JSON of a file: as text if it is UTF-8 and not longer that way, or else as base64. */
+/* Adds "content" to the JSON of a file. The content is stored as text if it is UTF-8 without NUL bytes, and
+ * no longer than in base64. Otherwise it is stored as base64, and "content_encoding" says so. */
 static void add_content(cJSON *file, const struct hive_buffer *content)
 {
     struct hive_buffer text = {0}, base64 = {0};

@@ -11,10 +11,8 @@
  * negative errno. */
 int cli_files_add(cJSON *spec, const char *base, const char *entry, struct hive_error *error);
 
-/*
- * Parses an entry SOURCE[:PATH], as cli_files_add() takes it, into `source`. Returns 0 or -EINVAL. The caller
- * finishes `source` in both cases.
- */
+/* Parses an entry SOURCE[:PATH], as cli_files_add() takes it, into `source`. Returns 0 or -EINVAL. The caller
+ * finishes `source` in both cases. */
 int cli_files_parse(const char *base, const char *entry, struct scan_source *source,
                     struct hive_error *error);
 

@@ -12,10 +12,8 @@
 /* Maps the path of each script to the path of its interpreter. Both are paths in the project. */
 static cJSON *scripts;
 
-/*
- * Returns the path of the interpreter that the beginning of a script names, or "" if it names none. The path
- * is cut out of `head` in place.
- */
+/* Returns the path of the interpreter that the beginning of a script names, or "" if it names none. The path
+ * is cut out of `head` in place. */
 static const char *find_interpreter(char *head)
 {
     if (strncmp(head, "#!", 2) != 0)

@@ -59,11 +59,9 @@ static void drop_unlisted(struct merge *merge)
     }
 }
 
-/*
- * Prints the new output of one instance, and returns what reader_print() returns. `task` comes from a list,
+/* Prints the new output of one instance, and returns what reader_print() returns. `task` comes from a list,
  * which lacks the cluster's id and earlier attempts. So the id is taken from `service`, and the whole task is
- * fetched after a restart.
- */
+ * fetched after a restart. */
 static int print_source(const struct merge *merge, struct source *source, struct hive_task task,
                         const cJSON *service)
 {

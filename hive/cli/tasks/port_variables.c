@@ -40,10 +40,8 @@ bool port_variable_is_in(const cJSON *program, const cJSON *variable)
     return cJSON_Compare(variable, hive_json_find(hive_json_find(program, "env"), variable->string), true);
 }
 
-/*
- * Returns true if the meaning of $PORT_ in the variable is still to be decided: the variable is not listed in
- * "env_without_ports", and does not keep a meaning that it has in `old`.
- */
+/* Returns true if the meaning of $PORT_ in the variable is still to be decided: the variable is not listed in
+ * "env_without_ports", and does not keep a meaning that it has in `old`. */
 static bool is_open(const struct draft *draft, const cJSON *old, const cJSON *variable)
 {
     bool is_kept = port_variable_is_in(old, variable) && port_variable_takes_ports(old, variable);
@@ -51,10 +49,8 @@ static bool is_open(const struct draft *draft, const cJSON *old, const cJSON *va
            !is_kept;
 }
 
-/*
- * Lists the variable in "env_without_ports" unless it refers to a port, and warns if the intent is unclear.
- * The drone replaces ports in the whole value or not at all. The warnings show no part of a password.
- */
+/* Lists the variable in "env_without_ports" unless it refers to a port, and warns if the intent is unclear.
+ * The drone replaces ports in the whole value or not at all. The warnings show no part of a password. */
 static void settle_variable(struct draft *draft, const cJSON *variable)
 {
     struct env_ports ports = env_file_ports(draft->references, variable);

@@ -6,13 +6,11 @@
 
 #define PORT_VARIABLES_WITHOUT "env_without_ports"
 
-/*
- * Adds the ports that the draft's variables refer to, and lists in "env_without_ports" the variables whose
+/* Adds the ports that the draft's variables refer to, and lists in "env_without_ports" the variables whose
  * $PORT_ is literal text. A variable that `old`, a program or NULL, has too keeps its meaning.
  *
  * Call this when all other ports are known. If there are any, it prints a warning instead of adding a port,
- * since another port would change which one is checked.
- */
+ * since another port would change which one is checked. */
 void port_variables_settle(struct draft *draft, const cJSON *old);
 
 /* Where the ports of a program have come from. */

@@ -59,10 +59,8 @@ static bool is_about(const char *text, const char *name)
     return name && strcspn(text, "=") == strlen(name) && strncmp(text, name, strlen(name)) == 0;
 }
 
-/*
- * Applies one --unset to the draft: `text` is OPTION to remove a field, or OPTION=ITEM to remove one of its
- * items. The program has no option, so it is named by its key.
- */
+/* Applies one --unset to the draft: `text` is OPTION to remove a field, or OPTION=ITEM to remove one of its
+ * items. The program has no option, so it is named by its key. */
 static int unset(const struct run *run, struct draft *draft, const char *text, struct hive_error *error)
 {
     text += strspn(text, "-");
@@ -92,10 +90,8 @@ static void drop_kept(const struct run *run, struct draft *draft, enum field_tra
             draft_clear(draft, field);
 }
 
-/*
- * Removes the fields that an update would keep, but that conflict with given fields or are left without a
- * health check.
- */
+/* Removes the fields that an update would keep, but that conflict with given fields or are left without a
+ * health check. */
 static void drop_replaced(const struct run *run, struct draft *draft)
 {
     if (fields_count(draft->program, FIELD_IS_ROOT) > 1)
@@ -123,10 +119,8 @@ static bool is_kept(const struct run *run, const cJSON *old, const cJSON *variab
            !mentions(given(run, "env"), variable->string);
 }
 
-/*
- * Resolves conflicts between a port NAME and a variable PORT_NAME, where the one that is given replaces the
- * one that an update has kept. Then adds the ports that the command and the variables refer to.
- */
+/* Resolves conflicts between a port NAME and a variable PORT_NAME, where the one that is given replaces the
+ * one that an update has kept. Then adds the ports that the command and the variables refer to. */
 static int settle_ports(const struct run *run, struct draft *draft, const cJSON *old,
                         struct hive_error *error)
 {
@@ -157,11 +151,9 @@ static bool is_variable(const char *word)
     return word[strcspn(word, "/=")] == '=';
 }
 
-/*
- * Detects a second value of an option that was taken for the program, as in "--env A=1 B=2". Returns the name
+/* Detects a second value of an option that was taken for the program, as in "--env A=1 B=2". Returns the name
  * of the option, or NULL. An update needs no program, so there any word can be such a value. Otherwise, the
- * word must look like one.
- */
+ * word must look like one. */
 static const char *find_unrepeated_option(const struct hive_strings *words, bool is_update)
 {
     const struct hive_option *option = hive_options_list_before_program();
@@ -291,10 +283,8 @@ char *cli_program_build_body(const struct run *run, const cJSON *service)
     return NULL;
 }
 
-/*
- * Returns true if the command line gives or unsets any field. A default value, as in --tty=no or --restart
- * never, counts only with `counts_defaults`.
- */
+/* Returns true if the command line gives or unsets any field. A default value, as in --tty=no or --restart
+ * never, counts only with `counts_defaults`. */
 static bool has_fields(const struct run *run, bool counts_defaults)
 {
     for (const struct field *field = field_table; field->name; field++) {

@@ -71,10 +71,8 @@ static bool is_list(const struct field *field)
     return type_of(field) == HIVE_OPTION_LIST || type_of(field) == HIVE_OPTION_TEXTS;
 }
 
-/*
- * Returns the help text of a field's option for hive update. An update keeps what is not given, so a default
- * in parentheses at the end is cut off. The text lasts as long as the process.
- */
+/* Returns the help text of a field's option for hive update. An update keeps what is not given, so a default
+ * in parentheses at the end is cut off. The text lasts as long as the process. */
 static const char *update_help_of(const struct field *field)
 {
     if (field->update_help)
@@ -108,10 +106,8 @@ static struct hive_option option_of(const struct field *field, bool is_update)
     return option;
 }
 
-/*
- * Fills a verb's table of options: first its own options, then those of the fields, and last the options that
- * all verbs have.
- */
+/* Fills a verb's table of options: first its own options, then those of the fields, and last the options that
+ * all verbs have. */
 static void fill(struct hive_option *options, const struct hive_option *own, bool is_update)
 {
     while (own->offset >= sizeof(struct cli))
@@ -123,20 +119,16 @@ static void fill(struct hive_option *options, const struct hive_option *own, boo
         *options++ = *own++;
 }
 
-/*
- * Fills the options of hive run and hive update before main() begins, since the table of verbs refers to
- * them, also for help and completion.
- */
+/* Fills the options of hive run and hive update before main() begins, since the table of verbs refers to
+ * them, also for help and completion. */
 __attribute__((constructor)) static void fill_options(void)
 {
     fill(cli_run_options, of_run, false);
     fill(cli_update_options, of_update, true);
 }
 
-/*
- * Returns the parsed value of a field's option as text, which the caller frees. Returns NULL if the option
- * was not given, or is a list.
- */
+/* Returns the parsed value of a field's option as text, which the caller frees. Returns NULL if the option
+ * was not given, or is a list. */
 static char *text_of(const struct field *field, const struct run_value *value)
 {
     switch (type_of(field)) {

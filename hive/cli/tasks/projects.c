@@ -1,7 +1,5 @@
-/*
- * Uploads projects, and fetches those of running tasks. Uploads are encrypted with the cluster's token, as
- * programs are: somebody else may listen at the address of a queen that has died.
- */
+/* Uploads projects, and fetches those of running tasks. Uploads are encrypted with the cluster's token, as
+ * programs are: somebody else may listen at the address of a queen that has died. */
 #include "cli/tasks/projects.h"
 
 #include <errno.h>
@@ -120,10 +118,8 @@ static size_t count_wanted_bytes(const struct exchange *exchange)
     return bytes;
 }
 
-/*
- * Uploads or fetches the wanted pieces, and shows the progress. The first requests go to `queen`, which has
- * just answered.
- */
+/* Uploads or fetches the wanted pieces, and shows the progress. The first requests go to `queen`, which has
+ * just answered. */
 static enum hive_exit run_exchange(struct exchange *exchange, const char *queen, struct hive_error *error)
 {
     const struct cli *cli = exchange->cli;
@@ -173,10 +169,8 @@ static enum hive_exit call_project(const struct cli *cli, const char *id, const 
 
 /* ---- uploads ---- */
 
-/*
- * Returns -ENOSPC if the wanted pieces need more than the `free_bytes` of the cluster's store, and otherwise
- * 0. An upload that cannot succeed must not take the room that other writes need.
- */
+/* Returns -ENOSPC if the wanted pieces need more than the `free_bytes` of the cluster's store, and otherwise
+ * 0. An upload that cannot succeed must not take the room that other writes need. */
 static int check_room(struct exchange *exchange, int64_t free_bytes, struct hive_error *error)
 {
     struct hive_buffer body = {0};
@@ -275,10 +269,8 @@ enum hive_exit cli_projects_send_text(const struct cli *cli, char **request)
 
 /* ---- downloads ---- */
 
-/*
- * Marks as wanted the pieces that cover `bytes` bytes of the stream at `offset`. The search begins at piece
- * `*first` and advances it, so the offsets of successive calls must rise.
- */
+/* Marks as wanted the pieces that cover `bytes` bytes of the stream at `offset`. The search begins at piece
+ * `*first` and advances it, so the offsets of successive calls must rise. */
 static void want(struct exchange *exchange, size_t offset, size_t bytes, size_t *first)
 {
     const struct project *project = exchange->project;
@@ -288,10 +280,8 @@ static void want(struct exchange *exchange, size_t offset, size_t bytes, size_t 
         exchange->is_wanted[i] = true;
 }
 
-/*
- * Fetches into the project's stream the contents of those `entries` that have no local source. If `entries`
- * is NULL, sets the project up from its index, and fetches the pieces with its listing.
- */
+/* Fetches into the project's stream the contents of those `entries` that have no local source. If `entries`
+ * is NULL, sets the project up from its index, and fetches the pieces with its listing. */
 static int fetch(const struct cli *cli, const char *id, struct project *project,
                  const struct listing *entries, struct hive_error *error)
 {

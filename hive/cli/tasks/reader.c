@@ -45,10 +45,8 @@ static void write_labelled(const struct reader *reader, const struct hive_buffer
     }
 }
 
-/*
- * Prints `output`, which ends at offset `reader->from`: as JSON, with labels or unchanged. If the reader has
- * a `copy`, the output is appended to that instead.
- */
+/* Prints `output`, which ends at offset `reader->from`: as JSON, with labels or unchanged. If the reader has
+ * a `copy`, the output is appended to that instead. */
 static void write_output(const struct cli *cli, const struct reader *reader, const struct hive_buffer *output)
 {
     bool had_failed = ferror(stdout);
@@ -73,10 +71,8 @@ static void write_output(const struct cli *cli, const struct reader *reader, con
         cli_fail(HIVE_EXIT_FAILED, "cannot write to standard output: %s", strerror(errno));
 }
 
-/*
- * Returns the size of an incomplete UTF-8 character at the end of the output. Returns 0 if there is none, or
- * if the output consists of nothing else.
- */
+/* Returns the size of an incomplete UTF-8 character at the end of the output. Returns 0 if there is none, or
+ * if the output consists of nothing else. */
 static size_t unfinished_bytes(const struct hive_buffer *output)
 {
     size_t bytes = 1;
@@ -99,9 +95,8 @@ static void hold_output(struct reader *reader, const struct hive_buffer *output)
     hive_buffer_consume(held, start);
 }
 
-/*
- * Prints the last lines that hold_output() has collected, and makes the reader print later output directly.
- */
+/* Prints the last lines that hold_output() has collected, and makes the reader print later output
+ * directly. */
 static void print_held(const struct cli *cli, struct reader *reader)
 {
     if (reader->lines >= 0)
@@ -110,10 +105,8 @@ static void print_held(const struct cli *cli, struct reader *reader)
     hive_buffer_finish(&reader->held);
 }
 
-/*
- * Returns true if the task's program has not started: the drone has not reported a start of this attempt, or
- * has refused it. A short program can end without such a report, so the state counts, too.
- */
+/* Returns true if the task's program has not started: the drone has not reported a start of this attempt, or
+ * has refused it. A short program can end without such a report, so the state counts, too. */
 static bool has_not_started(const struct hive_task *task)
 {
     return !task->started_at_ms &&
@@ -214,10 +207,8 @@ static int64_t print_part(const struct cli *cli, const struct hive_task *task, s
     return ferror(stdout) ? -EPIPE : (int64_t)bytes;
 }
 
-/*
- * Prints the program's separate standard error, up to the size that the drone has last reported. `lines` is
- * as in struct reader. Returns the number of bytes, or a negative errno.
- */
+/* Prints the program's separate standard error, up to the size that the drone has last reported. `lines` is
+ * as in struct reader. Returns the number of bytes, or a negative errno. */
 static int64_t print_errors(const struct cli *cli, const struct hive_task *task, struct reader *reader,
                             int64_t lines)
 {
@@ -273,11 +264,9 @@ bool reader_find_attempt(const cJSON *json, struct reader *reader)
     return has_run || !*reader->drone;
 }
 
-/*
- * Prints the rest of the attempt that the reader `last` was reading, and the attempts that have begun and
+/* Prints the rest of the attempt that the reader `last` was reading, and the attempts that have begun and
  * ended since, for example while standard output was blocked. Returns false if a part of their output is
- * missing.
- */
+ * missing. */
 static bool print_earlier_attempts(const struct cli *cli, const struct hive_task *task, const cJSON *json,
                                    const struct reader *last)
 {

@@ -27,10 +27,8 @@ struct reader {
     bool has_gap;      /* some output of any attempt is missing */
     bool is_once;      /* only the output that exists at the first read is wanted */
     bool wants_status; /* the command exits with the program's exit status */
-    /*
-     * How many last lines to print of the output that exists at the first read, which are collected in
-     * `held`. It is -1 if all lines are wanted, or the last ones have been printed.
-     */
+    /* How many last lines to print of the output that exists at the first read, which are collected in
+     * `held`. It is -1 if all lines are wanted, or the last ones have been printed. */
     int64_t lines;
     struct hive_buffer held;
     /* If the program's standard error is kept apart: the offset of its next byte, and its size so far. */
@@ -59,29 +57,24 @@ enum reader_outcome {
     READER_FAILED,
 };
 
-/*
- * Classifies the drone's answer to a request for output, from the reader's position and the task's state.
- * Does no I/O, and changes nothing.
- */
+/* Classifies the drone's answer to a request for output, from the reader's position and the task's state.
+ * Does no I/O, and changes nothing. */
 enum reader_outcome reader_judge(const struct reader *reader, const struct hive_task *task,
                                  const struct reader_part *part);
 
 void reader_take_cluster(struct reader *reader, const cJSON *task);
 
-/*
- * Prints the available output of the reader's attempt, and returns its size in bytes or a negative errno. A
- * program may write more all the time, so with `is_once` this stops where the output ended at the first read.
- */
+/* Prints the available output of the reader's attempt, and returns its size in bytes or a negative errno. A
+ * program may write more all the time, so with `is_once` this stops where the output ended at the first
+ * read. */
 int64_t reader_print_attempt(const struct cli *cli, const struct hive_task *task, struct reader *reader);
 
 /* Finds the drone of `reader->attempt` in the events of the task `json`; its address stays empty if they do
  * not reach back so far. Returns false if the attempt is known not to have run. */
 bool reader_find_attempt(const cJSON *json, struct reader *reader);
 
-/*
- * Prints the task's available output, beginning with what is left of earlier attempts. `json` is the document
- * from which `task` was read. Returns 1 if there was output, 0 if not, or a negative errno.
- */
+/* Prints the task's available output, beginning with what is left of earlier attempts. `json` is the document
+ * from which `task` was read. Returns 1 if there was output, 0 if not, or a negative errno. */
 int reader_print(const struct cli *cli, const struct hive_task *task, const cJSON *json,
                  struct reader *reader);
 

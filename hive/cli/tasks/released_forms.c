@@ -12,10 +12,8 @@
 /* When a release has put files into the description although that loses modes, links or empty folders. */
 enum loss { LOSES_ALWAYS, LOSES_BESIDE_A_COPIED_LINK, LOSES_NEVER };
 
-/*
- * What a release has lost, indexed by the number of marks that it writes. A mark is a redundant member
- * "executable": false. Executable files cannot have one, so a description can look older than it is.
- */
+/* What a release has lost, indexed by the number of marks that it writes. A mark is a redundant member
+ * "executable": false. Executable files cannot have one, so a description can look older than it is. */
 static const enum loss losses[] = {
     [0] = LOSES_ALWAYS,               /* 1.1.0, which has also sent .git */
     [1] = LOSES_BESIDE_A_COPIED_LINK, /* 1.2.0 */
@@ -106,11 +104,9 @@ static bool has_port_variables_of(const cJSON *program, const cJSON *other)
     return true;
 }
 
-/*
- * Returns true if a port of the program `stored` is still wanted in `program`: it `is_declared`, or a
+/* Returns true if a port of the program `stored` is still wanted in `program`: it `is_declared`, or a
  * variable refers to it. Version 1.2.0 also added ports for quoted text, which was wanted in an address but
- * not in a password.
- */
+ * not in a password. */
 static bool is_wanted(const cJSON *port, const cJSON *stored, const cJSON *program, bool is_declared)
 {
     const cJSON *variable, *env = hive_json_find(program, "env");

@@ -13,10 +13,8 @@ static struct watch {
     int64_t waited_s, limit_s;
 } watched;
 
-/*
- * Releases the watched hold, reports the stall and exits. The caller holds the lock, which keeps the main
- * thread from continuing. The release comes first, as printing the message may hang, too.
- */
+/* Releases the watched hold, reports the stall and exits. The caller holds the lock, which keeps the main
+ * thread from continuing. The release comes first, as printing the message may hang, too. */
 static void give_up(void)
 {
     if (watched.hold)
@@ -29,10 +27,8 @@ static void give_up(void)
     _exit(HIVE_EXIT_FAILED);
 }
 
-/*
- * Runs the watchdog thread, which ends the program when a watched operation exceeds its limit. It counts its
- * own sleeps of a second, so time in which the process was suspended does not count.
- */
+/* Runs the watchdog thread, which ends the program when a watched operation exceeds its limit. It counts its
+ * own sleeps of a second, so time in which the process was suspended does not count. */
 static void *keep_watch(void *unused)
 {
     sigset_t all;

@@ -12,10 +12,8 @@
 
 /* ---- update ---- */
 
-/*
- * Posts `body` to the path /tasks/ID with the suffix `change`, and returns the HTTP status. Sets `*result`,
- * and `*revision` unless that is NULL. With --json, the answer is printed if `is_printed` is set.
- */
+/* Posts `body` to the path /tasks/ID with the suffix `change`, and returns the HTTP status. Sets `*result`,
+ * and `*revision` unless that is NULL. With --json, the answer is printed if `is_printed` is set. */
 static int change_service(const struct cli *cli, const char *id, const char *change, const char *body,
                           bool is_printed, int *revision, enum hive_exit *result)
 {
@@ -171,10 +169,8 @@ static void keep_first_failure(enum hive_exit *failure, cJSON **problem, enum hi
     *problem = cli_swap_problem(NULL);
 }
 
-/*
- * Stops or restarts all tasks that were named, and continues if that fails for one of them. With --wait, it
- * waits only after all requests, so that the grace periods of the tasks overlap.
- */
+/* Stops or restarts all tasks that were named, and continues if that fails for one of them. With --wait, it
+ * waits only after all requests, so that the grace periods of the tasks overlap. */
 static int change_tasks(struct change *change)
 {
     struct cli *cli = &change->cli;

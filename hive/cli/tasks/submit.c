@@ -47,10 +47,8 @@ static bool build_body(const struct submit *submit, struct hive_buffer *body)
     return is_text;
 }
 
-/*
- * Waits for the end of the submitted task, and returns the exit status. An unknown result gives
- * HIVE_EXIT_PENDING: the task exists, so no exit status may suggest that it was not accepted.
- */
+/* Waits for the end of the submitted task, and returns the exit status. An unknown result gives
+ * HIVE_EXIT_PENDING: the task exists, so no exit status may suggest that it was not accepted. */
 static enum hive_exit wait_for_result(const struct submit *submit, const char *id)
 {
     cJSON *json;

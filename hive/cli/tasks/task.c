@@ -75,14 +75,12 @@ int cli_task_running_instances(const cJSON *json, const char *service, bool must
     return running;
 }
 
-/*
- * Returns how well a task fits a name that several tasks have; higher is better. The criteria, in order:
+/* Returns how well a task fits a name that several tasks have; higher is better. The criteria, in order:
  *
  * - Tasks that print a text come last. Users without the token can submit them, and must not hide a program.
  * - A service and its instances share one name, which means the service unless `is_program` is set. The same
  *   holds for a schedule and its runs.
- * - A task that has not ended is preferred, and among these a service or schedule.
- */
+ * - A task that has not ended is preferred, and among these a service or schedule. */
 static int rank_of(const struct hive_task *task, bool is_program)
 {
     bool is_parent = task->is_service || task->is_schedule, is_child = task->is_instance || task->is_run;
@@ -90,10 +88,8 @@ static int rank_of(const struct hive_task *task, bool is_program)
            (hive_task_is_finished(task) ? 0 : 1 + is_parent);
 }
 
-/*
- * Prints a note if the chosen task is one of several instances of a service, since each instance has its own
- * output.
- */
+/* Prints a note if the chosen task is one of several instances of a service, since each instance has its own
+ * output. */
 static void report_siblings(const cJSON *entries, const cJSON *chosen, const char *name)
 {
     const cJSON *entry;
@@ -202,10 +198,8 @@ bool cli_task_has_instances(const struct cli *cli, const struct hive_task *servi
     return is_found;
 }
 
-/*
- * Requests the task once, and stores the answer in `*json`. Returns true if there is nothing more to wait
- * for, because the task and its instances have ended or the request has failed.
- */
+/* Requests the task once, and stores the answer in `*json`. Returns true if there is nothing more to wait
+ * for, because the task and its instances have ended or the request has failed. */
 static bool poll_task(const struct cli *cli, const char *path, cJSON **json, enum hive_exit *exit_status)
 {
     struct hive_task task;

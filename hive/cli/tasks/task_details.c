@@ -269,10 +269,9 @@ static enum hive_exit print_instances(const cJSON *json)
                           cJSON_GetObjectItemCaseSensitive(json, "tasks"), add_instance);
 }
 
-/*
- * Replaces the detail of the service's instances that do not run yet by what they wait for. Finding that
- * reason takes a request, so it is done once for all instances in the same state, which have the same reason.
- */
+/* Replaces the detail of the service's instances that do not run yet by what they wait for. Finding that
+ * reason takes a request, so it is done once for all instances in the same state, which have the same
+ * reason. */
 static void explain_waiting(const struct cli *cli, cJSON *json, const char *service)
 {
     static const char *const waiting[] = {"pending", "assigned"};

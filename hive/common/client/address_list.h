@@ -14,10 +14,8 @@ void address_list_merge(struct hive_strings *list, const struct hive_strings *mo
 /* Returns the number of addresses that are in both lists. */
 size_t address_list_common(const struct hive_strings *a, const struct hive_strings *b);
 
-/*
- * Adds the addresses in the array `name` of a JSON object to the list. `object` may be NULL or lack the
- * array.
- */
+/* Adds the addresses in the array `name` of a JSON object to the list. `object` may be NULL or lack the
+ * array. */
 void address_list_read(const cJSON *object, const char *name, struct hive_strings *list);
 /* Appends the list to `json` as a further field of an object: `,"NAME":[…]`. */
 void address_list_append_json(struct hive_buffer *json, const char *name, const struct hive_strings *list);

@@ -17,23 +17,17 @@
 /* Appends the names of the backups in the folder, oldest first. Returns the number of the newest, or 0. */
 long backup_folder_list(const char *folder, struct hive_strings *names);
 
-/*
- * Returns the directory of one backup: `path` itself, or the newest backup in the folder `path`. The caller
- * frees the result. Returns NULL and sets `error` if there is no complete backup.
- */
+/* Returns the directory of one backup: `path` itself, or the newest backup in the folder `path`. The caller
+ * frees the result. Returns NULL and sets `error` if there is no complete backup. */
 char *backup_folder_find(const char *path, struct hive_error *error);
 
-/*
- * Returns the path of the snapshot that `--restore path` means: `path` itself unless that is a directory, or
+/* Returns the path of the snapshot that `--restore path` means: `path` itself unless that is a directory, or
  * else the snapshot of the backup that backup_folder_find chooses. The caller frees the result. Returns NULL
- * on an error.
- */
+ * on an error. */
 char *backup_folder_snapshot(const char *path, struct hive_error *error);
 
-/*
- * Returns the `hive restore` command that completes a restore from this snapshot, or NULL if the snapshot is
- * not in a backup's directory. The caller frees the result.
- */
+/* Returns the `hive restore` command that completes a restore from this snapshot, or NULL if the snapshot is
+ * not in a backup's directory. The caller frees the result. */
 char *backup_folder_next_command(const char *snapshot);
 
 /* Looks beside the backup that backup_folder_find chooses for the newest one of another cluster with data
@@ -44,14 +38,12 @@ char *backup_folder_describe_other_data(const char *backup);
 /* Returns the entry of a backup's contents.json for the data with this full name, or NULL. */
 const cJSON *backup_folder_find_entry(const cJSON *contents, const char *name);
 
-/*
- * Reads and parses the contents.json of one backup. The caller deletes the result. Returns NULL on an error.
- */
+/* Reads and parses the contents.json of one backup. The caller deletes the result. Returns NULL on an
+ * error. */
 cJSON *backup_folder_read(const char *directory, struct hive_error *error);
 
-/*
- * Returns the path of the archive that holds the data with this full name in a backup. The caller frees it.
- */
+/* Returns the path of the archive that holds the data with this full name in a backup. The caller frees
+ * it. */
 char *backup_folder_archive(const char *directory, const char *name);
 
 #endif

@@ -1,7 +1,5 @@
-/*
- * Describes a copy of a service's data: a directory, as its drone reports it to the leader. hive/state/data.c
- * explains the terms.
- */
+/* Describes a copy of a service's data: a directory, as its drone reports it to the leader. hive/state/data.c
+ * explains the terms. */
 #ifndef CLIENT_DATA_COPY_H
 #define CLIENT_DATA_COPY_H
 
@@ -56,9 +54,8 @@ struct data_words data_condition_words(const char *condition, int64_t used_at_ms
 
 struct data_copy {
     char directory[DATA_COPY_DIRECTORY_BYTES];
-    /*
-     * The identity of the copy. Without one, the generation is 0, and the name is taken from the directory.
-     */
+    /* The identity of the copy. Without one, the generation is 0, and the name is taken from the
+     * directory. */
     char application[HIVE_NAME_BYTES], name[DATA_COPY_NAME_BYTES];
     uint64_t generation;
     enum data_flaw flaw;
@@ -85,10 +82,8 @@ struct data_mark {
     struct data_copy copy;
     /* The copy as the leader saw it when it made this request. */
     struct data_copy seen;
-    /*
-     * Whether the directory may be created, a program is about to start in it, and that program is a
-     * container.
-     */
+    /* Whether the directory may be created, a program is about to start in it, and that program is a
+     * container. */
     bool is_new, is_starting, is_for_container;
     /* Instead of getting an identity, the directory is to become a copy of the files of `seen`. */
     bool is_clone;
@@ -111,15 +106,12 @@ void data_copies_append_page(const struct data_copies *copies, const char *after
 
 /* Returns true if two copies have the same identity and flaw. */
 bool data_copy_is_alike(const struct data_copy *a, const struct data_copy *b);
-/*
- * Returns true if a drone may carry out the request `mark`, or has already done so. `found` is the copy that
- * the drone has in that directory, or NULL.
- */
+/* Returns true if `mark`, the leader's request to give a directory a new identity, is not out of date.
+ * `found` is the copy in that directory now. It must have the identity and flaw that the leader saw, or
+ * already the requested ones. If `found` is NULL, the request must allow the directory to be created. */
 bool data_mark_fits(const struct data_mark *mark, const struct data_copy *found);
-/*
- * Returns true if a program whose order names this generation may start on the copy `found`, which must have
- * that generation and no flaw. `found` is NULL if the drone has no copy.
- */
+/* Returns true if a program whose order names this generation may start on the copy `found`, which must have
+ * that generation and no flaw. `found` is NULL if the drone has no copy. */
 bool data_copy_admits(const struct data_copy *found, uint64_t generation);
 
 #endif

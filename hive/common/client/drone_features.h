@@ -13,10 +13,8 @@
 #define DRONE_PROTOCOL_1_5 6
 #define DRONE_PROTOCOL     DRONE_PROTOCOL_1_5
 
-/*
- * The store's folder in a drone's data directory. Each entry whose name does not begin with a dot is the data
- * of an instance.
- */
+/* The store's folder in a drone's data directory. Each entry whose name does not begin with a dot is the data
+ * of an instance. */
 #define DRONE_STORE_FOLDER "service-data"
 
 #define DRONE_STORE_BYTES     17 /* 16 hexadecimal digits */

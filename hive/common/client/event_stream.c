@@ -1,7 +1,5 @@
-/*
- * Parses the "server-sent events" of the HTML standard, which are lines with fields. A blank line completes
- * an event, and only then its id counts. An event without data is ignored, except for its id.
- */
+/* Parses the "server-sent events" of the HTML standard, which are lines with fields. A blank line completes
+ * an event, and only then its id counts. An event without data is ignored, except for its id. */
 #include "client/event_stream.h"
 
 #include <string.h>
@@ -16,10 +14,8 @@ static const char *text(const struct hive_buffer *buffer)
     return buffer->data ? buffer->data : "";
 }
 
-/*
- * Returns true if `line` is the field `name`, and then sets `value` and `bytes` to the field's value without
- * its optional leading space.
- */
+/* Returns true if `line` is the field `name`, and then sets `value` and `bytes` to the field's value without
+ * its optional leading space. */
 static bool is_field(const struct hive_buffer *line, const char *name, const char **value, size_t *bytes)
 {
     size_t length = strlen(name);
@@ -39,9 +35,8 @@ static void set(struct hive_buffer *buffer, const char *data, size_t bytes)
     hive_buffer_append(buffer, data, bytes);
 }
 
-/*
- * Completes an event at a blank line, and passes it to `visit` if it has data. Returns false if `visit` does.
- */
+/* Completes an event at a blank line, and passes it to `visit` if it has data. Returns false if `visit`
+ * does. */
 static bool dispatch(struct event_stream *stream, event_stream_visit *visit, void *context)
 {
     set(&stream->last_id, text(&stream->id), stream->id.size);

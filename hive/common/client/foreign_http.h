@@ -10,17 +10,13 @@ struct hive_foreign_request {
     struct hive_tls_files files;
     /* The request changes nothing, whatever its method is, so it may be sent twice. */
     bool is_safe;
-    /*
-     * The request is a gRPC call over HTTP/2. In the answer, `error_number` is the status of gRPC, or -EPROTO
-     * if there is none, and `failure` is its message.
-     */
+    /* The request is a gRPC call over HTTP/2. In the answer, `error_number` is the status of gRPC, or -EPROTO
+     * if there is none, and `failure` is its message. */
     bool is_grpc;
 };
 
-/*
- * Starts a request to a server of another system, as hive_http_client_start does for Hive's nodes. The
- * request carries no token.
- */
+/* Starts a request to a server of another system, as hive_http_client_start does for Hive's nodes. The
+ * request carries no token. */
 void hive_http_client_start_foreign(struct hive_http_client *client, const struct hive_http_request *request,
                                     const struct hive_foreign_request *foreign, hive_http_done *done,
                                     void *context);

@@ -9,10 +9,8 @@
 
 #define HEALTH_TERMS_BYTES 96
 
-/*
- * Further details for a system whose health is put together from several answers, each of which may be
- * missing. A node of Hive sends all in one answer, so a zeroed fact counts as observed.
- */
+/* Further details for a system whose health is put together from several answers, each of which may be
+ * missing. A node of Hive sends all in one answer, so a zeroed fact counts as observed. */
 struct health_parts {
     /* Whether the list of peers and the alarms (warnings that stop all writes) were observed. */
     struct fact members, alarms;
@@ -28,9 +26,8 @@ struct health_report {
     struct drone_features features;
     /* Of a queen: the number of drones that it no longer lists because they were lost lately. */
     int lost_drone_count;
-    /*
-     * Of a queen: the number of unlisted drones that were stopped without a drain, and the last one's label.
-     */
+    /* Of a queen: the number of unlisted drones that were stopped without a drain, and the last one's
+     * label. */
     int stopped_drone_count;
     char last_stopped_drone[HIVE_ADDRESS_BYTES];
     /* Of a queen: how many of the drones that it lists have no warning; 0 if it does not report that. */

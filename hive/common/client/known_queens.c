@@ -15,10 +15,8 @@
 #define FRESH_S    10
 #define ATTEMPT_MS 600
 
-/*
- * Returns the path of the file with the saved queens of this target, or NULL if queens are not saved for such
- * a target. The caller frees the path.
- */
+/* Returns the path of the file with the saved queens of this target, or NULL if queens are not saved for such
+ * a target. The caller frees the path. */
 static char *find_path(const struct hive_target *target)
 {
     const struct hive_tls_files *tls = hive_tls_files();
@@ -57,10 +55,8 @@ void known_queens_add(struct hive_target *target)
     free(path);
 }
 
-/*
- * Requests the members of the target's cluster, and adds their addresses to `queens`. The request is signed,
- * so an answer counts only if it is signed, too.
- */
+/* Requests the members of the target's cluster, and adds their addresses to `queens`. The request is signed,
+ * so an answer counts only if it is signed, too. */
 static void request_members(const struct hive_target *target, struct hive_strings *queens)
 {
     const struct hive_call call = {
@@ -80,10 +76,8 @@ static void request_members(const struct hive_target *target, struct hive_string
     hive_answer_finish(&answer);
 }
 
-/*
- * Returns true if the file at `path` is due for an update, and then touches it or creates its directory. The
- * file's modification time shows the last attempt.
- */
+/* Returns true if the file at `path` is due for an update, and then touches it or creates its directory. The
+ * file's modification time shows the last attempt. */
 static bool begin_update(const char *path)
 {
     struct stat status;

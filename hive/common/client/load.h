@@ -22,10 +22,8 @@ struct load_figures {
     int64_t writes_per_s, latency_us;
     /* Counts since the load was switched on. */
     int64_t acknowledged, refused, unknown, failovers;
-    /*
-     * The time from the last acknowledged write of the former leader to the first of the present one, and how
-     * long writes have now been waiting for any acknowledgement.
-     */
+    /* The time from the last acknowledged write of the former leader to the first of the present one, and how
+     * long writes have now been waiting for any acknowledgement. */
     int64_t gap_ms, waiting_ms;
 };
 extern const struct hive_json_field load_fields[];
@@ -39,10 +37,8 @@ cJSON *load_json(const struct load_figures *figures);
 /* Returns true if writes have been waiting for any acknowledgement for a second or longer. */
 bool load_is_stalled(const struct load_figures *figures);
 
-/*
- * Appends the figures for people, as in "20 writes/s, 1.2 ms, 0 refused, 3 maybe written, failover gap 212
- * ms".
- */
+/* Appends the figures for people, as in "20 writes/s, 1.2 ms, 0 refused, 3 maybe written, failover gap 212
+ * ms". */
 void load_describe(const struct load_figures *figures, struct hive_buffer *text);
 
 #endif

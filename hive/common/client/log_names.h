@@ -1,7 +1,5 @@
-/*
- * Replaces addresses in log lines by names: nodes log each other's addresses, but people know their names.
- * Pure.
- */
+/* Replaces addresses in log lines by names: nodes log each other's addresses, but people know their names.
+ * Pure. */
 #ifndef CLIENT_LOG_NAMES_H
 #define CLIENT_LOG_NAMES_H
 
@@ -18,10 +16,8 @@ struct log_names {
 void log_names_add(struct log_names *names, const char *address, const char *name);
 void log_names_finish(struct log_names *names);
 
-/*
- * Replaces the addresses in a log line of the node named `writer` by the names of their nodes. The writer's
- * own address stays, and so do addresses in URLs.
- */
+/* Replaces the addresses in a log line of the node named `writer` by the names of their nodes. The writer's
+ * own address stays, and so do addresses in URLs. */
 void log_names_apply(const struct log_names *names, const char *writer, struct hive_buffer *line);
 
 #endif

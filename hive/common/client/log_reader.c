@@ -1,7 +1,5 @@
-/*
- * The reading of logs that `launcher logs` and hivetop share. Each of them keeps and shows lines in its own
- * way.
- */
+/* The reading of logs that `launcher logs` and hivetop share. Each of them keeps and shows lines in its own
+ * way. */
 #include "client/log_reader.h"
 
 #include <ctype.h>
@@ -28,10 +26,8 @@ static bool skip(const char *line, size_t bytes, size_t *at, const char *text)
     return true;
 }
 
-/*
- * Parses a time with at least three decimals, followed by Z or an offset such as +0100. Returns the Unix time
- * in milliseconds, or 0 if the text is no such time.
- */
+/* Parses a time with at least three decimals, followed by Z or an offset such as +0100. Returns the Unix time
+ * in milliseconds, or 0 if the text is no such time. */
 static int64_t parse_zoned(const char *text, size_t bytes)
 {
     static const int minutes[] = {600, 60, 10, 1};
@@ -50,10 +46,8 @@ static int64_t parse_zoned(const char *text, size_t bytes)
     return time_ms > 0 ? time_ms : 0;
 }
 
-/*
- * Parses the level and the time of a JSON line of the Go library zap. `at` is the position of the level's
- * value: warn","ts":"TIME",…
- */
+/* Parses the level and the time of a JSON line of the Go library zap. `at` is the position of the level's
+ * value: warn","ts":"TIME",… */
 static struct hive_log_head parse_zap(const char *line, size_t bytes, size_t at)
 {
     int level = skip(line, bytes, &at, "debug")  ? HIVE_LOG_DEBUG

@@ -26,10 +26,8 @@ struct hive_log_head {
 /* Parses the time and the level at the beginning of a log line. The line need not end with a NUL. Pure. */
 struct hive_log_head hive_log_head_parse(const char *line, size_t bytes);
 
-/*
- * Converts a JSON log line to the form "event key=value …", and appends that to `text`. Returns false if the
- * line is not from a node.
- */
+/* Converts a JSON log line to the form "event key=value …", and appends that to `text`. Returns false if the
+ * line is not from a node. */
 bool hive_log_json_to_text(const char *data, size_t bytes, struct hive_buffer *text);
 
 struct hive_log_reader {
@@ -45,10 +43,8 @@ struct hive_log_reader {
 void hive_log_reader_init(struct hive_log_reader *reader, const char *path);
 void hive_log_reader_finish(struct hive_log_reader *reader);
 
-/*
- * Closes the reader's file, and opens the file that its path names now. Returns 0, -EINVAL if that is not a
- * regular file, or another negative errno.
- */
+/* Closes the reader's file, and opens the file that its path names now. Returns 0, -EINVAL if that is not a
+ * regular file, or another negative errno. */
 int hive_log_reader_open(struct hive_log_reader *reader);
 
 enum hive_log_path {
@@ -57,27 +53,21 @@ enum hive_log_path {
     HIVE_LOG_PATH_MISSING,
 };
 
-/*
- * Returns whether the reader's path still names the open file, another file, or none. Also updates `size`,
- * which is less than before after a truncation.
- */
+/* Returns whether the reader's path still names the open file, another file, or none. Also updates `size`,
+ * which is less than before after a truncation. */
 enum hive_log_path hive_log_reader_check(struct hive_log_reader *reader);
 
 /* Appends the bytes [from, to) of the file, or as many as can be read. Returns their number. */
 size_t hive_log_reader_read(const struct hive_log_reader *reader, int64_t from, int64_t to,
                             struct hive_buffer *bytes);
 
-/*
- * Sets `offset` to where the last `lines` lines before `reader->size` begin. Returns the number of lines
- * found.
- */
+/* Sets `offset` to where the last `lines` lines before `reader->size` begin. Returns the number of lines
+ * found. */
 size_t hive_log_reader_find_last(const struct hive_log_reader *reader, size_t lines, int64_t *offset);
 
-/*
- * Returns the last `lines` lines of a file, without the final line ends. Only text after `offset` and within
+/* Returns the last `lines` lines of a file, without the final line ends. Only text after `offset` and within
  * the last `bytes` of the file counts. The result is empty if there is no such text or the file cannot be
- * read. The caller frees it.
- */
+ * read. The caller frees it. */
 char *hive_log_read_tail(const char *path, int64_t offset, size_t lines, size_t bytes);
 
 #endif

@@ -46,10 +46,8 @@ static struct name *find(const char *address)
     return found ? *found : NULL;
 }
 
-/*
- * Resolves the host of the address `text` into `hosts`, and blocks meanwhile. Returns true if a name server
- * has answered, even with "no such name".
- */
+/* Resolves the host of the address `text` into `hosts`, and blocks meanwhile. Returns true if a name server
+ * has answered, even with "no such name". */
 static bool look_up(const char *text, struct name_hosts *hosts)
 {
     struct hive_address address;
@@ -86,10 +84,8 @@ static void *serve_queue(void *unused)
     return unused;
 }
 
-/*
- * Starts another lookup thread, with all signals blocked. If that fails, the next request for a lookup tries
- * again.
- */
+/* Starts another lookup thread, with all signals blocked. If that fails, the next request for a lookup tries
+ * again. */
 static void add_thread(void)
 {
     pthread_t thread;

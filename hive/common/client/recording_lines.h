@@ -81,10 +81,8 @@ void recording_append_header(struct hive_buffer *lines, const char *program, int
 void recording_append(struct hive_buffer *lines, enum recording_type type, int64_t time_ms,
                       const struct recording_line *line);
 
-/*
- * Inserts one line at the place of its time, after all lines that are not later. `lines` must be a whole file
- * that these functions have written.
- */
+/* Inserts one line at the place of its time, after all lines that are not later. `lines` must be a whole file
+ * that these functions have written. */
 void recording_insert(struct hive_buffer *lines, enum recording_type type, int64_t time_ms,
                       const struct recording_line *line);
 

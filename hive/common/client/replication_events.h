@@ -12,20 +12,16 @@
 #define HIVE_EVENT_MISMATCH  LATER_KIND(1) /* it has rejected entries; `from` is the next index to try */
 #define HIVE_EVENT_CAUGHT_UP LATER_KIND(2) /* `to` is its match index */
 
-/*
- * These kinds are reported by queens, about the followed write: a put of LOAD_FOLLOWED_KEY. `term` is the
+/* These kinds are reported by queens, about the followed write: a put of LOAD_FOLLOWED_KEY. `term` is the
  * term of its entry, and `to` its index. A leader reports its own copy as STORED with itself as the `peer`;
- * leaders of release 1.4.0 do not.
- */
+ * leaders of release 1.4.0 do not. */
 #define HIVE_EVENT_APPENDED  LATER_KIND(3) /* `from` is the value; `peer`: the leader that has sent it */
 #define HIVE_EVENT_SENT      LATER_KIND(4) /* to `peer` */
 #define HIVE_EVENT_STORED    LATER_KIND(5) /* `peer` has it on disk; `voters` is 1 if that one counts */
 #define HIVE_EVENT_COMMITTED LATER_KIND(6) /* `peer`: the leader whose message has said so */
 
-/*
- * These kinds are reported by the client of the followed write. `node` is the queen that it asks, and `from`
- * the value. For an outcome, `to` is the HTTP status, or 0 if there was no answer.
- */
+/* These kinds are reported by the client of the followed write. `node` is the queen that it asks, and `from`
+ * the value. For an outcome, `to` is the HTTP status, or 0 if there was no answer. */
 #define HIVE_EVENT_WRITE_SENT       LATER_KIND(7)
 #define HIVE_EVENT_WRITE_REDIRECTED LATER_KIND(8)
 #define HIVE_EVENT_WRITE_DONE       LATER_KIND(9) /* `to` is the index instead */

@@ -33,9 +33,8 @@ struct hive_session {
 typedef void hive_health_getter(struct hive_session *session, const char *address, int64_t timeout_ms,
                                 hive_http_done *done, void *context);
 
-/*
- * Cancels the callbacks of the session's requests that have this context. The requests themselves continue.
- */
+/* Cancels the callbacks of the session's requests that have this context. The requests themselves
+ * continue. */
 static inline void hive_session_forget(struct hive_session *session, const void *context)
 {
     if (session->state)

@@ -84,10 +84,8 @@ static bool got_enough_votes(const struct hive_story *story, const struct hive_e
     return votes > candidate->voters / 2;
 }
 
-/*
- * Adds the event "nobody won" for a term and returns it, if all known candidates of the term have given up
- * and none can have won. Returns NULL otherwise.
- */
+/* Adds the event "nobody won" for a term and returns it, if all known candidates of the term have given up
+ * and none can have won. Returns NULL otherwise. */
 static const struct hive_event *settle_term(struct hive_story *story, uint64_t term)
 {
     const struct hive_event *last = NULL;
@@ -113,10 +111,8 @@ static const struct hive_event *settle_term(struct hive_story *story, uint64_t t
     }
     if (!last)
         return NULL;
-    /*
-     * The new event must precede its effects, and a queen may start the next pre-vote before the last
-     * candidate gives up.
-     */
+    /* The new event must precede its effects, and a queen may start the next pre-vote before the last
+     * candidate gives up. */
     for (const struct hive_event *event = last; event > story->items;) {
         event--;
         if (event->kind == HIVE_EVENT_PRE_VOTE && event->term == term + 1)

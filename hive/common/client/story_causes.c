@@ -68,10 +68,9 @@ static bool is_between(const struct hive_event *links, const char *one, const ch
            (story_has_name(links->node, other) && story_has_name(links->peer, one));
 }
 
-/*
- * Returns true if `event` is a restart of the leader that the node of `effect` has lost, and that node has
- * followed no leader since. A restarted leader comes back as a follower, so its old followers still time out.
- */
+/* Returns true if `event` is a restart of the leader that the node of `effect` has lost, and that node has
+ * followed no leader since. A restarted leader comes back as a follower, so its old followers still time
+ * out. */
 static bool is_start_of_lost_leader(const struct hive_story *story, const struct hive_event *event,
                                     const struct hive_event *effect)
 {
@@ -81,10 +80,8 @@ static bool is_start_of_lost_leader(const struct hive_story *story, const struct
     return follows && follows < event;
 }
 
-/*
- * Returns the fault that explains why a queen has lost its leader or its majority in `effect`. That is the
- * last thing done to the node or link in question. Returns NULL if there is none, or if it was a recovery.
- */
+/* Returns the fault that explains why a queen has lost its leader or its majority in `effect`. That is the
+ * last thing done to the node or link in question. Returns NULL if there is none, or if it was a recovery. */
 static const struct hive_event *loss_of_leader(const struct hive_story *story,
                                                const struct hive_event *effect)
 {
@@ -112,9 +109,8 @@ static bool has_lost_majority(const struct hive_event *event)
                                                   hive_reason_of(event) == HIVE_REASON_NO_MAJORITY);
 }
 
-/*
- * Returns true if the event shows that a queen follows a new leader, or the same one again after a pre-vote.
- */
+/* Returns true if the event shows that a queen follows a new leader, or the same one again after a
+ * pre-vote. */
 static bool has_found_leader(const struct hive_event *event)
 {
     return event->kind == HIVE_EVENT_FOLLOWS ||
@@ -128,10 +124,8 @@ static bool needs_loss(const struct hive_event *event)
            has_lost_majority(event);
 }
 
-/*
- * Returns the event with which the queen of `effect` lost its leader or its own majority, if it has been
- * without a leader since. Returns NULL otherwise.
- */
+/* Returns the event with which the queen of `effect` lost its leader or its own majority, if it has been
+ * without a leader since. Returns NULL otherwise. */
 static const struct hive_event *begin_of_search(const struct hive_story *story,
                                                 const struct hive_event *effect)
 {
@@ -147,10 +141,8 @@ static const struct hive_event *begin_of_search(const struct hive_story *story,
     return NULL;
 }
 
-/*
- * Marks as causes the recoveries of nodes and links since the queen of `candidate` lost its leader. Without a
- * majority, a queen cannot become a candidate until nodes or links are back.
- */
+/* Marks as causes the recoveries of nodes and links since the queen of `candidate` lost its leader. Without a
+ * majority, a queen cannot become a candidate until nodes or links are back. */
 static void mark_recoveries(const struct hive_story *story, const struct hive_event *candidate, bool *marks)
 {
     const struct hive_event *event = begin_of_search(story, candidate);
@@ -161,9 +153,8 @@ static void mark_recoveries(const struct hive_story *story, const struct hive_ev
     }
 }
 
-/*
- * Sets the entries of `marks`, which has one for each event of the story, for the direct causes of `effect`.
- */
+/* Sets the entries of `marks`, which has one for each event of the story, for the direct causes of
+ * `effect`. */
 static void mark_causes(const struct hive_story *story, const struct hive_event *effect, bool *marks)
 {
     for (size_t i = 0; i < sizeof rules / sizeof *rules; i++) {

@@ -72,10 +72,8 @@ static void describe_follower(const struct hive_story *story, const struct hive_
 
 #define SHORT_LIST_BYTES 16 /* "q1, q2, q3, q4" */
 
-/*
- * Writes a sentence about a change of links, such as "the link q1 - q2 was cut" or "q1, q2 were cut off from
- * q3, q4, q5". `done` is the verb. It comes before long lists, as the end of the text may not fit.
- */
+/* Writes a sentence about a change of links, such as "the link q1 - q2 was cut" or "q1, q2 were cut off from
+ * q3, q4, q5". `done` is the verb. It comes before long lists, as the end of the text may not fit. */
 static void describe_links(const struct hive_event *event, const char *done, char *text, size_t bytes)
 {
     bool is_one = !strchr(event->node, ',') && !strchr(event->peer, ',');

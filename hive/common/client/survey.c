@@ -1,7 +1,5 @@
-/*
- * Requests the health of several nodes at once. Each entry is allocated by itself, since it is the context of
- * a request while more entries are added.
- */
+/* Requests the health of several nodes at once. Each entry is allocated by itself, since it is the context of
+ * a request while more entries are added. */
 #include "client/survey.h"
 
 #include <assert.h>

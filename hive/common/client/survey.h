@@ -14,10 +14,8 @@
 
 struct survey_node {
     char address[HIVE_ADDRESS_BYTES];
-    /*
-     * The caller may set `name` and `pid` after survey_add. With a pid, an answer of another process is a
-     * failure.
-     */
+    /* The caller may set `name` and `pid` after survey_add. With a pid, an answer of another process is a
+     * failure. */
     char name[HIVE_NAME_BYTES];
     pid_t pid;
     bool is_pending, is_answered;
@@ -46,40 +44,31 @@ struct survey {
     size_t count;
 };
 
-/*
- * Requests the health of the node at this address, unless the survey has that node already. Returns its
- * entry.
- */
+/* Requests the health of the node at this address, unless the survey has that node already. Returns its
+ * entry. */
 struct survey_node *survey_add(struct survey *survey, const char *address);
 
-/*
- * Returns true if some node has neither answered nor failed yet. This is for callers that run the HTTP client
- * themselves.
- */
+/* Returns true if some node has neither answered nor failed yet. This is for callers that run the HTTP client
+ * themselves. */
 bool survey_is_pending(const struct survey *survey);
 
 /* Runs the HTTP client until all nodes of the survey have answered or failed. */
 void survey_wait(struct survey *survey);
 
-/*
- * Initializes `survey`, and surveys the queens of the target and all queens that these know, with their lists
- * of drones. Blocks until the survey is complete.
- */
+/* Initializes `survey`, and surveys the queens of the target and all queens that these know, with their lists
+ * of drones. Blocks until the survey is complete. */
 void survey_discover(const struct hive_target *target, int64_t timeout_ms, struct survey *survey);
 
-/*
- * Removes duplicates from a complete survey, so that each queen has one entry. The user may know a queen by
+/* Removes duplicates from a complete survey, so that each queen has one entry. The user may know a queen by
  * another address than the cluster does: localhost, or a name that stands for all queens. If both addresses
- * answer, the cluster's is kept.
- */
+ * answer, the cluster's is kept. */
 void survey_merge(struct survey *survey);
 
 /* Abandons the pending requests, frees the survey's memory, and zeroes the survey. */
 void survey_finish(struct survey *survey);
 
-/*
- * Returns the node that reports to be the leader, or NULL. Of several, the one with the highest term counts.
- */
+/* Returns the node that reports to be the leader, or NULL. Of several, the one with the highest term
+ * counts. */
 const struct survey_node *survey_leader(const struct survey *survey);
 
 /* Returns the entry of the node that was asked at this address, or NULL. */

@@ -51,10 +51,8 @@ static int take_text(struct hive_target *target, const char *source, const char 
     return result;
 }
 
-/*
- * Adds the addresses of a local cluster's queens to the target. Running queens come first, since trying the
- * others costs time.
- */
+/* Adds the addresses of a local cluster's queens to the target. Running queens come first, since trying the
+ * others costs time. */
 static int take_queens(struct hive_target *target, const struct hive_cluster_file *cluster_file,
                        struct hive_error *error)
 {
@@ -70,10 +68,8 @@ static int take_queens(struct hive_target *target, const struct hive_cluster_fil
     return result;
 }
 
-/*
- * Gives the target the token of a running local cluster, and its addresses unless the target has some
- * already. Also trusts the cluster's certificate authority.
- */
+/* Gives the target the token of a running local cluster, and its addresses unless the target has some
+ * already. Also trusts the cluster's certificate authority. */
 static int take_cluster_file(struct hive_target *target, const char *cluster, struct hive_error *error)
 {
     struct hive_cluster_file cluster_file;
@@ -93,18 +89,14 @@ static int take_cluster_file(struct hive_target *target, const char *cluster, st
     return result;
 }
 
-/*
- * The home of the user of hive-queen.service, and its folder with the files of a joined cluster. Only root
- * can read them.
- */
+/* The home of the user of hive-queen.service, and its folder with the files of a joined cluster. Only root
+ * can read them. */
 #define SERVICE_HOME   "/var/lib/hive"
 #define SERVICE_JOINED SERVICE_HOME "/.local/state/hive/" HIVE_JOINED
 
-/*
- * Returns the path of the file `name` of the cluster that this machine has joined, or NULL if it has joined
+/* Returns the path of the file `name` of the cluster that this machine has joined, or NULL if it has joined
  * none. The caller frees the path. If this user may not read the file, the path is returned anyway, so that
- * the caller reports this error.
- */
+ * the caller reports this error. */
 static char *joined_path(const char *name)
 {
     char *state = hive_file_state_directory(NULL), *own = hive_format("%s/" HIVE_JOINED, state ? state : "");
@@ -119,10 +111,8 @@ static char *joined_path(const char *name)
     return path;
 }
 
-/*
- * Returns true if all addresses of the target are numeric loopback addresses. A host name does not count,
- * although it can be an alias of a loopback address on that machine: other machines use the name, too.
- */
+/* Returns true if all addresses of the target are numeric loopback addresses. A host name does not count,
+ * although it can be an alias of a loopback address on that machine: other machines use the name, too. */
 static bool is_on_loopback(const struct hive_target *target)
 {
     bool is_loopback = true;
@@ -140,11 +130,9 @@ static bool is_on_loopback(const struct hive_target *target)
     return is_loopback;
 }
 
-/*
- * Loads the token and the certificate authority for a cluster that is not local. Both come from the
+/* Loads the token and the certificate authority for a cluster that is not local. Both come from the
  * environment, or from the files of the cluster that this machine has joined. Clients need no certificate of
- * their own: they sign their requests.
- */
+ * their own: they sign their requests. */
 static int take_credentials(struct hive_target *target, bool is_joined, struct hive_error *error)
 {
     const char *given = getenv("HIVE_TLS_CA");
@@ -165,10 +153,8 @@ static int take_credentials(struct hive_target *target, bool is_joined, struct h
     return result;
 }
 
-/*
- * Adds the queens of the cluster that this machine has joined to the target. If it has joined none, returns
- * -ENOENT and leaves `error` unchanged.
- */
+/* Adds the queens of the cluster that this machine has joined to the target. If it has joined none, returns
+ * -ENOENT and leaves `error` unchanged. */
 static int take_joined_addresses(struct hive_target *target, struct hive_error *error)
 {
     struct hive_buffer list = {0};
@@ -186,10 +172,8 @@ static int take_joined_addresses(struct hive_target *target, struct hive_error *
     return result;
 }
 
-/*
- * Returns -EINVAL if the user has written an address with https://, but TLS is not in use. TLS depends on the
- * cluster's authority and not on the scheme, but a user who writes https:// must not get plain HTTP.
- */
+/* Returns -EINVAL if the user has written an address with https://, but TLS is not in use. TLS depends on the
+ * cluster's authority and not on the scheme, but a user who writes https:// must not get plain HTTP. */
 static int check_encryption(const struct hive_strings *connect, const char *environment,
                             struct hive_error *error)
 {

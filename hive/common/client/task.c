@@ -148,10 +148,8 @@ void hive_task_event_append(struct hive_buffer *json, const struct hive_task_eve
     json_view_append(json, hive_task_event_fields, event);
 }
 
-/*
- * Fills in `has_lost_output` and `last_outcome` for a task from a queen of version 1.0.0, which has these
- * facts only in the text of "detail".
- */
+/* Fills in `has_lost_output` and `last_outcome` for a task from a queen of version 1.0.0, which has these
+ * facts only in the text of "detail". */
 static void add_missing_codes(struct hive_task *task)
 {
     task->has_lost_output = hive_released_detail_has_lost_output(task->detail);

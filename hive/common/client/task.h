@@ -8,11 +8,9 @@
 #define HIVE_TASK_MANY_RESTARTS   3     /* a program with this many restarts in a row keeps failing */
 #define HIVE_TASK_LONG_WAITING_MS 60000 /* a task that waits this long for a drone needs attention */
 
-/*
- * A task as the API shows it. The table in task.c explains the members. They own nothing: texts and objects
+/* A task as the API shows it. The table in task.c explains the members. They own nothing: texts and objects
  * belong to the document that was read, or to the writer. After reading, no text is NULL. Times are Unix
- * times.
- */
+ * times. */
 struct hive_task {
     const char *id, *name, *kind, *text, *state, *drone, *drone_name, *drone_hostname, *detail;
     int attempt;
@@ -80,17 +78,14 @@ void hive_task_append(struct hive_buffer *json, const struct hive_task *task);
 /* Appends the fields of a task's event to the JSON object at the end of `json`, without the closing brace. */
 void hive_task_event_append(struct hive_buffer *json, const struct hive_task_event *event);
 
-/*
- * Reads a task from its JSON document, which may be NULL. Returns 0, or -EINVAL with an error that names the
- * first wrong field; all other fields are read even then.
- */
+/* Reads a task from its JSON document, which may be NULL. Returns 0, or -EINVAL with an error that names the
+ * first wrong field; all other fields are read even then. */
 int hive_task_read(const cJSON *json, struct hive_task *task, struct hive_error *error);
 /* Reads an event of a task from JSON. Wrong fields are handled as by hive_task_read. */
 int hive_task_event_read(const cJSON *json, struct hive_task_event *event, struct hive_error *error);
 
-/*
- * Returns the task in the document `json`, and ignores wrong fields. This is for callers that search a list.
- */
+/* Returns the task in the document `json`, and ignores wrong fields. This is for callers that search a
+ * list. */
 struct hive_task hive_task_of(const cJSON *json);
 
 bool hive_task_is(const struct hive_task *task, const char *state);
@@ -98,10 +93,8 @@ bool hive_task_is(const struct hive_task *task, const char *state);
 /* Returns true if the task has ended and will never run again. */
 bool hive_task_is_finished(const struct hive_task *task);
 
-/*
- * Returns true if the task should run, has ended by itself many times in a row, and has not run for long
- * since. `now_ms` is on the clock of `started_at_ms`.
- */
+/* Returns true if the task should run, has ended by itself many times in a row, and has not run for long
+ * since. `now_ms` is on the clock of `started_at_ms`. */
 bool hive_task_keeps_failing(const struct hive_task *task, int64_t now_ms);
 
 /* Returns the name of the task, with its application if that is needed to tell the task from others. */

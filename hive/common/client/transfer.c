@@ -22,9 +22,8 @@ const struct hive_json_field transfer_status_fields[] = {
     {0},
 };
 
-/*
- * The request's signature covers the body, so it cannot be part of the cipher's key, as it is for an answer.
- */
+/* The request's signature covers the body, so it cannot be part of the cipher's key, as it is for an
+ * answer. */
 struct hive_cipher *transfer_cipher_create(const char *key, const char *target)
 {
     return hive_cipher_create(key, target, HIVE_CIPHER_FROM_CLIENT);

@@ -1,6 +1,5 @@
-/*
- * The documents of /transfers, with which a drone sends or receives a service's data directory. Thread-safe.
- */
+/* The documents of /transfers, with which a drone sends or receives a service's data directory.
+ * Thread-safe. */
 #ifndef CLIENT_TRANSFER_H
 #define CLIENT_TRANSFER_H
 
@@ -19,10 +18,8 @@ struct transfer_order {
     bool is_incoming;
     /* The transfer's name, or empty. The transfer replaces an unfinished one with this name and direction. */
     char name[TRANSFER_NAME_BYTES];
-    /*
-     * The directory into which the drone itself unpacks the outgoing archive, or empty. Clients cannot set
-     * it.
-     */
+    /* The directory into which the drone itself unpacks the outgoing archive, or empty. Clients cannot set
+     * it. */
     char clone[TRANSFER_NAME_BYTES];
     /* Unless it is 0, `clone` exists with this generation, and is only compared with `directory`. */
     uint64_t compared_generation;
@@ -48,10 +45,8 @@ struct transfer_status {
 
 extern const struct hive_json_field transfer_order_fields[], transfer_status_fields[];
 
-/*
- * Creates the cipher for the body of a signed request that carries one part of a transfer. `target` is the
- * path and query of the request.
- */
+/* Creates the cipher for the body of a signed request that carries one part of a transfer. `target` is the
+ * path and query of the request. */
 struct hive_cipher *transfer_cipher_create(const char *key, const char *target);
 
 #endif

@@ -57,11 +57,9 @@ static bool is_of_candidacy(const struct election *election, const struct hive_e
            has_own_term(election, event);
 }
 
-/*
- * Returns the fault that has put the previous leader out of reach, or NULL if there is none or it has ended
+/* Returns the fault that has put the previous leader out of reach, or NULL if there is none or it has ended
  * by the event `before`. A leader whose process has ended does not come back as the leader, so later faults
- * do not matter.
- */
+ * do not matter. */
 static const struct hive_event *loss_of_predecessor(const struct search *search,
                                                     const struct hive_event *before)
 {
@@ -136,10 +134,8 @@ static struct election_step *add_step(struct election *election, enum election_s
     return step;
 }
 
-/*
- * Returns the lane of the queen `name`, or LANES_NONE for an empty name. A queen without a lane, such as one
- * that has left the cluster since, gets a new one.
- */
+/* Returns the lane of the queen `name`, or LANES_NONE for an empty name. A queen without a lane, such as one
+ * that has left the cluster since, gets a new one. */
 static int lane_of(struct election *election, const char *name)
 {
     return name[0] ? lanes_lane(&election->lanes, name) : LANES_NONE;
@@ -191,11 +187,9 @@ static enum election_step_kind request_for(enum election_step_kind answer)
     return answer == ELECTION_VOTE || answer == ELECTION_REFUSAL ? ELECTION_CANDIDATE : ELECTION_PRE_VOTE;
 }
 
-/*
- * Adds the step for an answer to a pre-vote or a request for votes, and the step of the request if that is
+/* Adds the step for an answer to a pre-vote or a request for votes, and the step of the request if that is
  * missing. An answer proves its request, and a received vote proves that it was cast, even if the other
- * side's events were lost with its process.
- */
+ * side's events were lost with its process. */
 static void add_answer(const struct search *search, const struct hive_event *event)
 {
     struct election *election = search->election;
@@ -243,10 +237,8 @@ static void add_win(const struct search *search)
             win->reached |= scene_lane(&election->lanes, event->node);
 }
 
-/*
- * Inserts a step that shows why the first candidate has begun: a timeout, or the end of its leader. Without a
- * candidate, the step is about the first queen that has started a pre-vote.
- */
+/* Inserts a step that shows why the first candidate has begun: a timeout, or the end of its leader. Without a
+ * candidate, the step is about the first queen that has started a pre-vote. */
 static void add_trigger(struct election *election)
 {
     int first = 0;
@@ -313,11 +305,9 @@ static void set_scenes(const struct search *search)
     }
 }
 
-/*
- * Sets the running count of votes in the answers to `request`, and the queens that the request has reached.
+/* Sets the running count of votes in the answers to `request`, and the queens that the request has reached.
  * Returns the votes that were cast. Requests are repeated, so an answer after the end of a fault is not an
- * answer to the request that is drawn.
- */
+ * answer to the request that is drawn. */
 static int count_answers(const struct election *election, struct election_step *request)
 {
     lanes_set excluded = 0;
@@ -357,10 +347,8 @@ static void count_votes(struct election *election)
     }
 }
 
-/*
- * Completes an election without a winner: finds the queen that came closest, decides whether the attempt has
- * failed, and adds a last step if it has lacked a majority.
- */
+/* Completes an election without a winner: finds the queen that came closest, decides whether the attempt has
+ * failed, and adds a last step if it has lacked a majority. */
 static void conclude(struct election *election, int64_t settled_us)
 {
     struct election_step last = election->steps[election->count - 1];

@@ -1,7 +1,5 @@
-/*
- * Turns one election of a story into a list of steps, and the steps into a diagram. An arrow always rests on
- * an event: a request has reached a queen only if that queen has answered it. Pure.
- */
+/* Turns one election of a story into a list of steps, and the steps into a diagram. An arrow always rests on
+ * an event: a request has reached a queen only if that queen has answered it. Pure. */
 #ifndef DIAGRAM_ELECTION_H
 #define DIAGRAM_ELECTION_H
 
@@ -31,10 +29,8 @@ struct election_step {
     /* The step is known only from other events, so its time is only its place in the order. */
     bool is_inferred;
     uint64_t term;
-    /*
-     * The queens that act, that have received the message, and that run but have not answered a failed
-     * request.
-     */
+    /* The queens that act, that have received the message, and that run but have not answered a failed
+     * request. */
     lanes_set actors, reached, silent;
     /* The lane of the queen whose attempt the step belongs to, or LANES_NONE. */
     int candidate;
@@ -74,28 +70,22 @@ struct election {
     int64_t begin_us, won_us;
 };
 
-/*
- * Fills `election` with the steps that lead to the event `outcome`: a leader, a term without one, a candidate
+/* Fills `election` with the steps that lead to the event `outcome`: a leader, a term without one, a candidate
  * or a pre-vote. An attempt has failed if nothing has happened since `settled_us`. The story must not change
- * until election_finish.
- */
+ * until election_finish. */
 void election_find(struct election *election, const struct hive_story *story,
                    const struct hive_event *outcome, int64_t settled_us);
 void election_finish(struct election *election);
 
-/*
- * Returns the time before which all requests have had their answers by `now_us`, if they get any. `slow` is
- * the factor of slow motion, or 0.
- */
+/* Returns the time before which all requests have had their answers by `now_us`, if they get any. `slow` is
+ * the factor of slow motion, or 0. */
 int64_t election_settled_us(int64_t now_us, int slow);
 
 /* Merges steps and leaves out the least important ones, until there are at most `most`. */
 void election_condense(struct election *election, int most);
 
-/*
- * Returns the number of steps that remain if the election is condensed as far as possible without losing the
- * cause, the requests, the answers or the result of any kind of round.
- */
+/* Returns the number of steps that remain if the election is condensed as far as possible without losing the
+ * cause, the requests, the answers or the result of any kind of round. */
 int election_essential_steps(const struct election *election);
 
 /* Gives `election->lanes` a row for each step. */

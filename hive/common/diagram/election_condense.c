@@ -34,10 +34,8 @@ static bool is_idle_pre_vote(const struct election *election, const struct elect
     return true;
 }
 
-/*
- * Returns true if the step refuses a pre-vote because of an outdated log, in an election that was won. Such a
- * step shows why another queen has not won, so it is the last part of a pre-vote that is left out.
- */
+/* Returns true if the step refuses a pre-vote because of an outdated log, in an election that was won. Such a
+ * step shows why another queen has not won, so it is the last part of a pre-vote that is left out. */
 static bool is_refusal_of_old_log(const struct election *election, const struct election_step *step)
 {
     return election->is_won && step->kind == ELECTION_WOULD_REFUSE &&
@@ -189,9 +187,8 @@ static const struct reduction {
 };
 /* clang-format on */
 
-/*
- * Returns true if `later` must stay below `step`, because it is a fault or a result, or follows from `step`.
- */
+/* Returns true if `later` must stay below `step`, because it is a fault or a result, or follows from
+ * `step`. */
 static bool must_follow(const struct election_step *step, const struct election_step *later)
 {
     if (later->kind == ELECTION_FAULT || later->kind >= ELECTION_NOBODY_WON)
@@ -203,11 +200,9 @@ static bool must_follow(const struct election_step *step, const struct election_
     return is_same_attempt || (is_of_candidacy(step) && later->actors & step->actors);
 }
 
-/*
- * Merges the last step like `step` among the `count` steps in `kept` into `step`, if it may move down that
+/* Merges the last step like `step` among the `count` steps in `kept` into `step`, if it may move down that
  * far. A shared row has the time and the count of its last step, so nothing is drawn before it has happened.
- * Returns the number of steps that are left in `kept`.
- */
+ * Returns the number of steps that are left in `kept`. */
 static int merge(const struct election *election, const struct reduction *reduction,
                  struct election_step *step, struct election_step *kept, int count)
 {

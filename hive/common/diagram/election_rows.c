@@ -49,10 +49,8 @@ static const char *const refusals[HIVE_REASONS] = {
 };
 /* clang-format on */
 
-/*
- * Returns true if a candidacy for a later term precedes the vote. Drawn without its term, such a vote would
- * seem to be a second one in the later round.
- */
+/* Returns true if a candidacy for a later term precedes the vote. Drawn without its term, such a vote would
+ * seem to be a second one in the later round. */
 static bool is_outdated(const struct election *election, const struct election_step *vote)
 {
     for (const struct election_step *step = election->steps; step < vote; step++)

@@ -1,7 +1,5 @@
-/*
- * Lays out and draws diagrams. Every sign has a shape of its own, so a diagram needs neither colours nor
- * Unicode.
- */
+/* Lays out and draws diagrams. Every sign has a shape of its own, so a diagram needs neither colours nor
+ * Unicode. */
 #include "diagram/lanes.h"
 
 #include <assert.h>

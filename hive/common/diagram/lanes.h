@@ -100,23 +100,17 @@ struct lanes {
 
 void lanes_finish(struct lanes *lanes);
 
-/*
- * Returns the index of the lane with this name, and adds the lane if it is new. Returns LANES_NONE if there
- * are LANES_MAX other lanes already.
- */
+/* Returns the index of the lane with this name, and adds the lane if it is new. Returns LANES_NONE if there
+ * are LANES_MAX other lanes already. */
 int lanes_lane(struct lanes *lanes, const char *name);
 
-/*
- * Appends a row with the formatted text, which continues the lines of the row before. Returns the row, which
- * is valid until the next call.
- */
+/* Appends a row with the formatted text, which continues the lines of the row before. Returns the row, which
+ * is valid until the next call. */
 struct lanes_row *lanes_add(struct lanes *lanes, int64_t time_us, enum lanes_tone tone, const char *format,
                             ...) __attribute__((format(printf, 4, 5)));
 
-/*
- * Appends the whole diagram to `out` as lines of UTF-8 or ASCII text: the names of the lanes, and then all
- * rows. The texts of rows are never cut off.
- */
+/* Appends the whole diagram to `out` as lines of UTF-8 or ASCII text: the names of the lanes, and then all
+ * rows. The texts of rows are never cut off. */
 void lanes_print(const struct lanes *lanes, int columns, bool unicode, struct hive_buffer *out);
 
 /* ---- the parts, for callers that have a screen ---- */
@@ -145,10 +139,8 @@ int lanes_offset(const struct lanes_layout *layout, int lane);
 /* Returns the label of a lane: as much of the end of its name as fits above the lane. */
 const char *lanes_label(const struct lanes *lanes, const struct lanes_layout *layout, int lane);
 
-/*
- * Draws the lanes, signs and arrows of one row into the first `layout->lanes_columns` glyphs. The arrows have
- * gone `progress` of their way, from 0 to 1.
- */
+/* Draws the lanes, signs and arrows of one row into the first `layout->lanes_columns` glyphs. The arrows have
+ * gone `progress` of their way, from 0 to 1. */
 void lanes_draw(const struct lanes_row *row, const struct lanes_layout *layout, double progress, bool unicode,
                 struct lanes_glyph glyphs[LANES_GLYPHS]);
 
@@ -158,10 +150,8 @@ const char *lanes_text(const struct lanes_row *row, const struct lanes_layout *l
 /* Formats a duration as "8.9 ms", "312 ms" or "4.20 s". LANES_NO_TIME gives an empty text. */
 void lanes_format_time(int64_t time_us, char text[LANES_TIME_BYTES]);
 
-/*
- * Formats a count of votes as one dot for each needed vote, filled if it was cast, or as "5/8" if many are
- * needed. Returns the width in columns.
- */
+/* Formats a count of votes as one dot for each needed vote, filled if it was cast, or as "5/8" if many are
+ * needed. Returns the width in columns. */
 int lanes_format_tally(int votes, int needed, bool unicode, char text[LANES_TALLY_BYTES]);
 
 #endif

@@ -20,10 +20,8 @@ lanes_set scene_lanes(const struct lanes *lanes, const char *names);
 /* Returns true if the event is a fault of a node or link, or the end of such a fault. */
 bool scene_is_fault(const struct hive_event *event);
 
-/*
- * Returns the lanes that an event is about: its node or, for an event about links, the smaller side. For a
- * single link, these are both ends.
- */
+/* Returns the lanes that an event is about: its node or, for an event about links, the smaller side. For a
+ * single link, these are both ends. */
 lanes_set scene_victims(const struct lanes *lanes, const struct hive_event *event);
 
 /* Updates the scene for a fault or its end. Other events change nothing. */
@@ -32,9 +30,8 @@ void scene_apply(const struct lanes *lanes, const struct hive_event *event, stru
 /* Returns the queens that cannot reach a majority of `needed` among `queens` because of cut links. */
 lanes_set scene_cut_off(const struct lanes_scene *scene, int queens, int needed);
 
-/*
- * Returns the lanes that a message from the lane `from` does not reach, as they are down, paused or cut off.
- */
+/* Returns the lanes that a message from the lane `from` does not reach, as they are down, paused or cut
+ * off. */
 lanes_set scene_out_of_reach(const struct lanes_scene *scene, int from);
 
 /* How a step is drawn and described; `brief` is for narrow screens. In both sentences, {queen} stands for the
@@ -57,17 +54,13 @@ struct scene_field {
 const struct scene_wording *scene_fault_wording(const struct hive_event *fault, lanes_set victims,
                                                 lanes_set cut_off);
 
-/*
- * Appends a row with the sentences of `wording`, filled in from `fields`, and with its sign on the lanes of
- * the actors. Returns the row, which is valid until the next call.
- */
+/* Appends a row with the sentences of `wording`, filled in from `fields`, and with its sign on the lanes of
+ * the actors. Returns the row, which is valid until the next call. */
 struct lanes_row *scene_add_row(struct lanes *lanes, int64_t time_us, const struct scene_wording *wording,
                                 lanes_set actors, const struct scene_field *fields);
 
-/*
- * Gives a row arrows from the `actors` to the lanes that a message has `reached`, and dotted lines to the
- * lanes that stay `silent`.
- */
+/* Gives a row arrows from the `actors` to the lanes that a message has `reached`, and dotted lines to the
+ * lanes that stay `silent`. */
 void scene_draw_arrows(struct lanes_row *row, lanes_set actors, lanes_set reached, lanes_set silent);
 /* Sets the line of each lane in a row to show whether its node is down, paused, cut off or the leader. */
 void scene_draw_lines(struct lanes_row *row, const struct lanes_scene *scene, lanes_set cut_off);

@@ -74,10 +74,8 @@ static const char *author_of(const struct hive_event *appended)
     return appended->peer[0] ? appended->peer : appended->node;
 }
 
-/*
- * Returns true if the event `appended` is about this write's entry. Another dashboard can send the same
- * number, so the entry must agree with the client's last event, `last`.
- */
+/* Returns true if the event `appended` is about this write's entry. Another dashboard can send the same
+ * number, so the entry must agree with the client's last event, `last`. */
 static bool is_own_entry(const struct hive_event *appended, const struct hive_event *last)
 {
     if (last->kind == HIVE_EVENT_WRITE_DONE)
@@ -109,19 +107,15 @@ static lanes_set absent_in(const struct write_diagram *write, const struct lanes
     return scene->down | scene->paused | scene_cut_off(scene, write->queens, write->needed);
 }
 
-/*
- * Returns true if the entry was replaced on all queens that had it, and never committed. While any queen has
- * the entry, it may still be committed: see figure 8 of the Raft paper.
- */
+/* Returns true if the entry was replaced on all queens that had it, and never committed. While any queen has
+ * the entry, it may still be committed: see figure 8 of the Raft paper. */
 static bool is_lost(const struct search *search)
 {
     return !search->holders && !search->is_committed && write_step(search->write, WRITE_REPLACE);
 }
 
-/*
- * Returns the queens whose fate still matters to the write: those that lack a committed entry, or hold an
- * entry that a new leader may replace. Before a commit or a new leader, all queens matter.
- */
+/* Returns the queens whose fate still matters to the write: those that lack a committed entry, or hold an
+ * entry that a new leader may replace. Before a commit or a new leader, all queens matter. */
 static lanes_set pending(const struct search *search)
 {
     if (!search->write->index || is_lost(search))
@@ -131,10 +125,8 @@ static lanes_set pending(const struct search *search)
     return search->successors ? search->holders & ~search->caught_up : UINT64_MAX;
 }
 
-/*
- * Applies a fault to the scene, and adds a step if the fault matters to the write. Of the faults before the
- * request, only the last one is a step, and only while it lasts.
- */
+/* Applies a fault to the scene, and adds a step if the fault matters to the write. Of the faults before the
+ * request, only the last one is a step, and only while it lasts. */
 static void take_fault(struct search *search, const struct hive_event *event)
 {
     struct write_diagram *write = search->write;
@@ -214,10 +206,8 @@ static void take_repair_event(struct search *search, const struct hive_event *ev
     add_step(search->write, kind, event, peer, peer, leader);
 }
 
-/*
- * Adds a step if the event says that a queen has dropped the write's entry. A queen drops entries only for
- * those of the leader that it follows, so that leader is drawn as the sender.
- */
+/* Adds a step if the event says that a queen has dropped the write's entry. A queen drops entries only for
+ * those of the leader that it follows, so that leader is drawn as the sender. */
 static void take_drop(struct search *search, const struct hive_event *event, lanes_set node)
 {
     struct write_diagram *write = search->write;
@@ -262,10 +252,8 @@ static void take_event(struct search *search, const struct hive_event *event)
 
 /* ---- order, arrows and counts ---- */
 
-/*
- * Sorts the steps by time. The clocks of two processes may disagree, so a step moves behind a cause that
- * seems to follow it closely.
- */
+/* Sorts the steps by time. The clocks of two processes may disagree, so a step moves behind a cause that
+ * seems to follow it closely. */
 static void sort_steps(struct write_diagram *write)
 {
     static const enum write_step_kind causes[][2] = {
@@ -306,11 +294,9 @@ static void set_scenes(const struct search *search)
     }
 }
 
-/*
- * Returns true if the message of a step has arrived. A request has arrived if the queen has answered or
+/* Returns true if the message of a step has arrived. A request has arrived if the queen has answered or
  * appended it. A copy has arrived if the queen has the entry, unless the queen was out of reach and got it
- * later.
- */
+ * later. */
 static bool has_arrived(const struct search *search, const struct write_step *step)
 {
     const struct write_diagram *write = search->write;

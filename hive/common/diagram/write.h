@@ -1,8 +1,6 @@
-/*
- * Turns one write of a story into a list of steps, and the steps into a diagram: from the client's request to
+/* Turns one write of a story into a list of steps, and the steps into a diagram: from the client's request to
  * the commit, or to the repair that replaces its entry. Each step is an event, and each arrowhead rests on an
- * event of its receiver. Pure.
- */
+ * event of its receiver. Pure. */
 #ifndef DIAGRAM_WRITE_H
 #define DIAGRAM_WRITE_H
 
@@ -68,10 +66,8 @@ struct write_diagram {
     char title[LANES_TEXT_BYTES];
 };
 
-/*
- * Fills `write` with the steps that follow `request`, an event of the kind HIVE_EVENT_WRITE_SENT. A copy that
- * was sent before `settled_us` has had its answer. The story must not change until write_finish.
- */
+/* Fills `write` with the steps that follow `request`, an event of the kind HIVE_EVENT_WRITE_SENT. A copy that
+ * was sent before `settled_us` has had its answer. The story must not change until write_finish. */
 void write_find(struct write_diagram *write, const struct hive_story *story, const struct hive_event *request,
                 int64_t settled_us);
 void write_finish(struct write_diagram *write);

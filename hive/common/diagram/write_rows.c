@@ -102,19 +102,16 @@ static void remove_step(struct write_diagram *write, int at)
     memmove(&write->steps[at], &write->steps[at + 1], (size_t)(write->count - at) * sizeof *write->steps);
 }
 
-/*
- * Returns true if the step follows the commit. Such steps happen side by side, so they can pass each other.
- */
+/* Returns true if the step follows the commit. Such steps happen side by side, so they can pass each
+ * other. */
 static bool is_aftermath(const struct write_step *step)
 {
     return step->kind == WRITE_SUCCESS || step->kind == WRITE_LEARN ||
            (step->kind == WRITE_COPY && step->informed);
 }
 
-/*
- * Merges each step of this kind into the next one like it, so nothing is drawn before it has happened. With
- * `is_only_aftermath`, only steps after the commit are merged.
- */
+/* Merges each step of this kind into the next one like it, so nothing is drawn before it has happened. With
+ * `is_only_aftermath`, only steps after the commit are merged. */
 static void merge(struct write_diagram *write, enum write_step_kind kind, bool is_only_aftermath)
 {
     for (int at = write->count - 2; at >= 0; at--) {

@@ -15,11 +15,9 @@
 #include "httpd/http1_parts.h"
 #include "httpd/request_head.h"
 
-/*
- * If one line of a chunked body fills its buffer, libmicrohttpd cannot go on, but wants to run again at once
+/* If one line of a chunked body fills its buffer, libmicrohttpd cannot go on, but wants to run again at once
  * until the connection times out. So after IDLE_RUNS runs without a callback, each further run waits for
- * RERUN_MS. A long head needs a few dozen runs, since the buffer grows in small steps.
- */
+ * RERUN_MS. A long head needs a few dozen runs, since the buffer grows in small steps. */
 #define IDLE_RUNS 200
 #define RERUN_MS  5
 
@@ -30,11 +28,9 @@ struct newcomer {
 
 /* ---- requests ---- */
 
-/*
- * Writes a 414 answer directly to the socket, and closes the connection. This must happen before
+/* Writes a 414 answer directly to the socket, and closes the connection. This must happen before
  * libmicrohttpd parses the query: if the parameters exceed its memory, it neither answers nor calls
- * on_request.
- */
+ * on_request. */
 static void refuse_target(struct hive_request *request)
 {
     char *answer =
@@ -49,10 +45,8 @@ static void refuse_target(struct hive_request *request)
     connection_close(request->connection);
 }
 
-/*
- * Creates a request as soon as libmicrohttpd has read the request line, and refuses a target that is too
- * long.
- */
+/* Creates a request as soon as libmicrohttpd has read the request line, and refuses a target that is too
+ * long. */
 static void *on_target(void *context, const char *target, struct MHD_Connection *handle)
 {
     struct hive_request *request =
@@ -64,10 +58,9 @@ static void *on_target(void *context, const char *target, struct MHD_Connection 
     return request;
 }
 
-/*
- * Rejects a body that is too large with a 413, and returns MHD_NO so that the connection is closed.
- * libmicrohttpd accepts no answer in the middle of a body, so this answer is written directly to the socket.
- */
+/* Rejects a body that is too large with a 413, and returns MHD_NO so that the connection is closed.
+ * libmicrohttpd accepts no answer in the middle of a body, so this answer is written directly to the
+ * socket. */
 static enum MHD_Result cut_off(const struct hive_request *request)
 {
     static const char problem[] =
@@ -152,10 +145,8 @@ static void resume(struct connection *connection)
         MHD_resume_connection(connection->handle);
 }
 
-/*
- * Closes a connection by shutting down its socket. libmicrohttpd has no function to close a connection, but
- * finds the end of the stream in its next run.
- */
+/* Closes a connection by shutting down its socket. libmicrohttpd has no function to close a connection, but
+ * finds the end of the stream in its next run. */
 static void shut_down(struct connection *connection)
 {
     shutdown(connection->socket, SHUT_RDWR);
@@ -178,10 +169,8 @@ static const struct protocol protocol = {
     .moved_bytes = moved_bytes,
 };
 
-/*
- * Removes the connection with this socket from the list of newcomers and returns it, or NULL if the list has
- * no such connection.
- */
+/* Removes the connection with this socket from the list of newcomers and returns it, or NULL if the list has
+ * no such connection. */
 static struct connection *take_newcomer(struct http1 *http1, int socket)
 {
     struct newcomer *newcomer;
@@ -241,10 +230,8 @@ void http1_run(struct hive_server *server)
     http1->was_called = false;
     MHD_run(http1->daemon);
     streams_send_woken(server);
-    /*
-     * libmicrohttpd always wants to run again at once while a handler holds a connection. That would keep a
-     * processor busy, so in that case it runs again only if it has made progress.
-     */
+    /* libmicrohttpd always wants to run again at once while a handler holds a connection. That would keep a
+     * processor busy, so in that case it runs again only if it has made progress. */
     bool is_holding = server->connections.counts[CONNECTION_HANDLED] > 0;
     bool wants_to_run = (http1->was_called || !is_holding) &&
                         MHD_get_timeout(http1->daemon, &pending_ms) == MHD_YES && pending_ms == 0;
@@ -264,10 +251,8 @@ static void log_message(void *context, const char *format, va_list arguments)
     hive_log_debug("http server", LOG_S("message", message));
 }
 
-/*
- * Leaves the percent escapes of a target as they are, because target_init decodes them. If newer versions of
- * libmicrohttpd decode a target, they refuse some targets themselves, and with an HTML page.
- */
+/* Leaves the percent escapes of a target as they are, because target_init decodes them. If newer versions of
+ * libmicrohttpd decode a target, they refuse some targets themselves, and with an HTML page. */
 static size_t keep_escapes(void *context, struct MHD_Connection *handle, char *text)
 {
     (void)context, (void)handle;

@@ -4,10 +4,8 @@
 
 #include "httpd/connections.h"
 
-/*
- * Starts a daemon of libmicrohttpd that has no thread and no listening socket. Returns NULL and sets errno if
- * that fails.
- */
+/* Starts a daemon of libmicrohttpd that has no thread and no listening socket. Returns NULL and sets errno if
+ * that fails. */
 struct http1 *http1_start(void);
 /* Stops the daemon, closes its connections, and frees `http1`. */
 void http1_stop(struct http1 *http1);

@@ -24,12 +24,10 @@
 
 /* ---- streams ---- */
 
-/*
- * Makes libmicrohttpd free the connection of a stream soon, and returns `result`, with which read_stream
+/* Makes libmicrohttpd free the connection of a stream soon, and returns `result`, with which read_stream
  * closes the connection. If a connection is closed in that callback, libmicrohttpd 0.9.75 frees it only after
  * its timeout. But in each run it checks all connections with an individual timeout, and frees the closed
- * ones.
- */
+ * ones. */
 static ssize_t close_stream(const struct hive_request *request, ssize_t result)
 {
     MHD_set_connection_option(request->connection->handle, MHD_CONNECTION_OPTION_TIMEOUT, 1U);
@@ -61,11 +59,9 @@ static bool send_chunk(int socket, char *data, size_t bytes)
     return sendmsg(socket, &message, MSG_DONTWAIT | MSG_NOSIGNAL) == (ssize_t)(head_bytes + bytes + 2);
 }
 
-/*
- * Writes the new data of a woken stream directly to the socket, and parks the stream again. Resumes the
+/* Writes the new data of a woken stream directly to the socket, and parks the stream again. Resumes the
  * connection instead, so that libmicrohttpd takes over, if the stream ends, has much data, or has a slow
- * client.
- */
+ * client. */
 void http1_serve_woken(struct connection *connection)
 {
     struct hive_stream *stream = connection->request->stream;
@@ -197,10 +193,8 @@ bool http1_send(struct hive_request *request)
         abort();
     }
     add_headers(request, response);
-    /*
-     * At the limit of connections, the connection is closed after this answer. One that carries request after
-     * request is never idle, so it would never make room for others.
-     */
+    /* At the limit of connections, the connection is closed after this answer. One that carries request after
+     * request is never idle, so it would never make room for others. */
     const struct connections *connections = &request->server->connections;
     if (connections_count(connections) >= connections->limit && !request->upgrade &&
         !(request->is_admitted && request_is_trusted(request)))

@@ -46,11 +46,9 @@ static bool has_gap_in_line(const struct hive_request *request)
 #define FIELD_BYTES       64 /* what libmicrohttpd needs for each header, cookie and parameter */
 #define ANSWER_HEAD_BYTES 2048
 
-/*
- * Returns true if the connection's memory has room for the head of an answer, beside the request's head, its
+/* Returns true if the connection's memory has room for the head of an answer, beside the request's head, its
  * fields and a copy of its cookies. Without that room, libmicrohttpd would close the connection after the
- * request has been carried out.
- */
+ * request has been carried out. */
 static bool has_room_for_answer(struct MHD_Connection *handle, size_t head_bytes)
 {
     const char *cookies = MHD_lookup_connection_value(handle, MHD_HEADER_KIND, MHD_HTTP_HEADER_COOKIE);

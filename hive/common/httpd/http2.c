@@ -20,10 +20,8 @@
 #define EVENTS_AT_ONCE HIVE_CONNECTIONS /* so that no new connection is overtaken by a later one */
 #define READ_BYTES     (16 * 1024)
 #define WRITE_BYTES    ((size_t)64 * 1024)
-/*
- * The limit of unsent bytes in a socket. The kernel would otherwise queue megabytes. Other answers would wait
- * behind them, and a slow reader would seem to make no progress.
- */
+/* The limit of unsent bytes in a socket. The kernel would otherwise queue megabytes. Other answers would wait
+ * behind them, and a slow reader would seem to make no progress. */
 #define NOT_SENT_BYTES (128 * 1024)
 /* A session is not read while it has this many frames to send, and its socket is full. */
 #define QUEUED_FRAMES 256
@@ -32,16 +30,12 @@
 /* Bodies are taken from the library at once, and limited by their budget, so the windows can be large. */
 #define STREAM_WINDOW_BYTES  HIVE_BODY_BYTES
 #define SESSION_WINDOW_BYTES (16 * HIVE_BODY_BYTES)
-/*
- * The announced limit for the size of a head. Clients count 28 bytes more for each field than a node does,
- * and must not hold back a head that the node would accept.
- */
+/* The announced limit for the size of a head. Clients count 28 bytes more for each field than a node does,
+ * and must not hold back a head that the node would accept. */
 #define HEADER_LIST_BYTES (HIVE_HEADER_BYTES + 64 * 28)
 
-/*
- * libnghttp2 has this function since 1.57. Distributions have added it to earlier versions, so the version
- * number does not show whether it exists.
- */
+/* libnghttp2 has this function since 1.57. Distributions have added it to earlier versions, so the version
+ * number does not show whether it exists. */
 /* NOLINTNEXTLINE(readability-redundant-declaration) */
 __attribute__((weak)) void nghttp2_option_set_stream_reset_rate_limit(nghttp2_option *option, uint64_t burst,
                                                                       uint64_t rate);
@@ -69,10 +63,8 @@ void session_end(struct session *session)
     session_queue(session);
 }
 
-/*
- * Returns how many concurrent streams the client of this session may open. The client queues further requests
- * by itself.
- */
+/* Returns how many concurrent streams the client of this session may open. The client queues further requests
+ * by itself. */
 static size_t allowed_streams(const struct session *session)
 {
     const struct hive_server *server = session->http2->server;
@@ -82,10 +74,8 @@ static size_t allowed_streams(const struct session *session)
     return places + session->exempt_count / step * step;
 }
 
-/*
- * Queues a SETTINGS frame that allows `streams` concurrent streams. The frame repeats the window size each
- * time, because requests that wait in Go's client do not notice a higher limit otherwise.
- */
+/* Queues a SETTINGS frame that allows `streams` concurrent streams. The frame repeats the window size each
+ * time, because requests that wait in Go's client do not notice a higher limit otherwise. */
 static void submit_settings(struct session *session, size_t streams)
 {
     const nghttp2_settings_entry settings[] = {
@@ -105,10 +95,8 @@ void session_announce(struct session *session)
     if (allowed == session->announced_streams)
         return;
     if (allowed < session->announced_streams) {
-        /*
-         * A lower limit has to wait while the session is busy, because the library would refuse streams that
-         * are on their way. The library also keeps each announcement until the client has acknowledged it.
-         */
+        /* A lower limit has to wait while the session is busy, because the library would refuse streams that
+         * are on their way. The library also keeps each announcement until the client has acknowledged it. */
         bool is_busy = session->stream_count > session->exempt_count;
         uint32_t acknowledged =
             nghttp2_session_get_local_settings(session->frames, NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS);
@@ -154,10 +142,8 @@ static bool receive(struct session *session)
     return session->is_lingering || nghttp2_session_mem_recv(session->frames, data, (size_t)bytes) >= 0;
 }
 
-/*
- * Sends as much of `buffer` as the socket takes, and removes those bytes from the buffer. Returns false if
- * the socket has failed.
- */
+/* Sends as much of `buffer` as the socket takes, and removes those bytes from the buffer. Returns false if
+ * the socket has failed. */
 static bool write_buffer(struct session *session, struct hive_buffer *buffer)
 {
     ssize_t bytes =
@@ -220,10 +206,8 @@ static bool open_session(struct session *session)
     return watch(session, EPOLL_CTL_MOD, EPOLLIN | EPOLLOUT);
 }
 
-/*
- * Peeks at the first bytes of a connection, and opens an HTTP/2 session or passes the connection to HTTP/1.1.
- * Does nothing if too few bytes have arrived.
- */
+/* Peeks at the first bytes of a connection, and opens an HTTP/2 session or passes the connection to HTTP/1.1.
+ * Does nothing if too few bytes have arrived. */
 static void choose_protocol(struct session *session)
 {
     struct connection *connection = session->connection;

@@ -40,10 +40,9 @@ struct session {
     /* All streams of the session, and those that were resumed or closed since its last step. */
     struct http2_streams streams, changed;
     size_t stream_count, changed_count;
-    /*
-     * The limit of streams that was last announced to the client, and the number of streams that are exempt
-     * from the server's limits (see server_places.h). Exempt streams raise the limit, and so does the token.
-     */
+    /* The limit of streams that was last announced to the client, and the number of streams that are exempt
+     * from the server's limits (see server_places.h). Exempt streams raise the limit, and so does the
+     * token. */
     size_t announced_streams, exempt_count;
     bool has_token;
     /* Frames that the socket has not taken. */
@@ -51,9 +50,8 @@ struct session {
     bool is_queued, is_readable, is_writable, has_hangup;
     /* A GOAWAY was submitted. */
     bool is_ending;
-    /*
-     * All output is sent. Input is dropped until the client closes, since unread bytes would cause a reset.
-     */
+    /* All output is sent. Input is dropped until the client closes, since unread bytes would cause a
+     * reset. */
     bool is_lingering;
 };
 
@@ -65,10 +63,8 @@ void session_announce(struct session *session);
 void session_end(struct session *session);
 
 void http2_streams_set_callbacks(nghttp2_session_callbacks *callbacks);
-/*
- * Continues or resets some of the streams in the session's list `changed`. Must not be called from a callback
- * of libnghttp2.
- */
+/* Continues or resets some of the streams in the session's list `changed`. Must not be called from a callback
+ * of libnghttp2. */
 void http2_streams_serve(struct session *session);
 /* Destroys all streams of a session that is being closed, and ends their requests. */
 void http2_streams_drop(struct session *session);

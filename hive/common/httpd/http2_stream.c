@@ -1,11 +1,9 @@
-/*
- * The streams of HTTP/2. To the rest of the server, each stream is a connection with one request, so it has
+/* The streams of HTTP/2. To the rest of the server, each stream is a connection with one request, so it has
  * the limits and timeouts of connections.c. A socket counts as a connection only while it has no stream.
  *
  * The server may resume or close a stream at any time, also within a callback of libnghttp2 for another
  * stream. So resuming or closing only puts the stream into the list `changed` of its session, which the
- * session's next step serves.
- */
+ * session's next step serves. */
 #include <strings.h>
 #include <sys/param.h>
 #include <time.h>
@@ -17,10 +15,9 @@
 #include "httpd/request_head.h"
 
 #define SPARE_STREAMS 512
-/*
- * The number of changed streams that one step serves. The client works on their answers while the next ones
- * are being written. If more than CHANGED_MOST wait, all are served, since a step can add more than it takes.
- */
+/* The number of changed streams that one step serves. The client works on their answers while the next ones
+ * are being written. If more than CHANGED_MOST wait, all are served, since a step can add more than it
+ * takes. */
 #define SERVED_AT_ONCE 16
 #define CHANGED_MOST   512
 /* A head longer than this gets a reset instead of a 431: a few compressed bytes can stand for megabytes. */
@@ -40,15 +37,12 @@ struct http2_stream {
     /* The client has sent all of the request. */
     bool is_complete;
     char method[24];
-    /*
-     * The sizes so far of the head (as HTTP/1.1 would have sent it), the request's body and the answer's
-     * body.
-     */
+    /* The sizes so far of the head (as HTTP/1.1 would have sent it), the request's body and the answer's
+     * body. */
     size_t head_bytes;
     uint64_t received_bytes, sent_bytes;
-    /*
-     * Bytes of a streamed answer that were read from their source, but did not fit into the client's window.
-     */
+    /* Bytes of a streamed answer that were read from their source, but did not fit into the client's
+     * window. */
     struct hive_buffer rest;
 };
 
@@ -114,10 +108,8 @@ static void destroy(struct http2_stream *stream)
     http2->spare_count++;
 }
 
-/*
- * Sends RST_STREAM and destroys the stream, so it stops counting against the limits even if the client never
- * reads the reset. The error code is not CANCEL, which Node's client does not report as an error.
- */
+/* Sends RST_STREAM and destroys the stream, so it stops counting against the limits even if the client never
+ * reads the reset. The error code is not CANCEL, which Node's client does not report as an error. */
 static void reset(struct http2_stream *stream)
 {
     nghttp2_session *frames = stream->session->frames;
@@ -197,10 +189,8 @@ static void keep_header(struct hive_request *request, const char *name, const ch
     hive_buffer_append(&request->kept, value, strlen(value) + 1);
 }
 
-/*
- * Stores one field of a request's head in the request. libnghttp2 has checked the order and the characters of
- * the fields, and ends names and values with a NUL.
- */
+/* Stores one field of a request's head in the request. libnghttp2 has checked the order and the characters of
+ * the fields, and ends names and values with a NUL. */
 static int on_header(nghttp2_session *frames, const nghttp2_frame *frame, const uint8_t *name_data,
                      size_t name_bytes, const uint8_t *value_data, size_t value_bytes, uint8_t flags,
                      void *context)
@@ -247,10 +237,8 @@ static nghttp2_nv field(const char *name, const char *value)
                         .valuelen = strlen(value)};
 }
 
-/*
- * Starts the request of a stream whose head is complete, and sends "100 Continue" if the client waits for it.
- * Returns false if the stream must be reset.
- */
+/* Starts the request of a stream whose head is complete, and sends "100 Continue" if the client waits for it.
+ * Returns false if the stream must be reset. */
 static bool begin(struct http2_stream *stream)
 {
     struct hive_request *request = stream->connection.request;
@@ -312,10 +300,8 @@ static uint64_t answer_length(const struct hive_request *request)
     return request->stream ? stream_length(request->stream) : request->answer_bytes;
 }
 
-/*
- * Reads up to `bytes` of a streamed answer into `data`, and returns what stream_read would. The client's
- * window can be smaller than the buffer that stream_read needs, so surplus bytes are kept in `rest`.
- */
+/* Reads up to `bytes` of a streamed answer into `data`, and returns what stream_read would. The client's
+ * window can be smaller than the buffer that stream_read needs, so surplus bytes are kept in `rest`. */
 static ssize_t read_stream(struct http2_stream *stream, char *data, size_t bytes)
 {
     struct hive_stream *source = stream->connection.request->stream;
@@ -360,10 +346,8 @@ static ssize_t read_answer(nghttp2_session *frames, int32_t id, uint8_t *data, s
     return MAX(count, 0);
 }
 
-/*
- * Returns the current time as a value of the header Date. strftime is not used, because its names of days and
- * months depend on the locale.
- */
+/* Returns the current time as a value of the header Date. strftime is not used, because its names of days and
+ * months depend on the locale. */
 static const char *current_date(struct http2 *http2)
 {
     time_t now = hive_clock_unix_ms() / 1000;
@@ -378,10 +362,8 @@ static const char *current_date(struct http2 *http2)
     return http2->date;
 }
 
-/*
- * Appends the headers of the answer to the `count` entries of `fields`, and returns the new count. HTTP/2
- * does not allow headers about the connection, so they are left out; "Connection: close" ends the session.
- */
+/* Appends the headers of the answer to the `count` entries of `fields`, and returns the new count. HTTP/2
+ * does not allow headers about the connection, so they are left out; "Connection: close" ends the session. */
 static size_t add_fields(struct http2_stream *stream, nghttp2_nv *fields, size_t count)
 {
     const struct hive_buffer *headers = &stream->connection.request->headers;

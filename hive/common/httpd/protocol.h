@@ -1,7 +1,5 @@
-/*
- * The interface between the server and a version of HTTP. A protocol reads requests and writes answers. All
- * that happens in between is in request.c, which the protocol calls. Thread: the server's loop.
- */
+/* The interface between the server and a version of HTTP. A protocol reads requests and writes answers. All
+ * that happens in between is in request.c, which the protocol calls. Thread: the server's loop. */
 #ifndef HTTPD_PROTOCOL_H
 #define HTTPD_PROTOCOL_H
 
@@ -15,10 +13,8 @@ struct protocol {
     /* The connections are streams that share a socket. The end of one request does not depend on another. */
     bool is_shared;
 
-    /*
-     * These check the head or the trailers of a request. To reject the request, they answer it and return
-     * false; see request_head.h.
-     */
+    /* These check the head or the trailers of a request. To reject the request, they answer it and return
+     * false; see request_head.h. */
     bool (*check_head)(struct hive_request *request);
     bool (*check_trailers)(struct hive_request *request);
     /* Returns the value of the request's header `name`, or NULL. */
@@ -26,10 +22,8 @@ struct protocol {
     /* Begins to send the answer. Returns false if the connection must be closed. */
     bool (*send)(struct hive_request *request);
 
-    /*
-     * These pause and continue the work on a connection. They are called before its state changes; see
-     * connections.h. After `resume`, the protocol calls request_continue, or stream_read if it is sending.
-     */
+    /* These pause and continue the work on a connection. They are called before its state changes; see
+     * connections.h. After `resume`, the protocol calls request_continue, or stream_read if it is sending. */
     void (*suspend)(struct connection *connection);
     void (*resume)(struct connection *connection);
     /* Begins to close a connection. This function must not end the request before it returns. */

@@ -6,10 +6,8 @@
 #include "hive/history.h"
 #include "systems/system.h"
 
-/*
- * One operation with its result. The caller owns it, and must keep it in place until `done` is called or
- * client_op_cancel cancels it.
- */
+/* One operation with its result. The caller owns it, and must keep it in place until `done` is called or
+ * client_op_cancel cancels it. */
 struct client_op {
     struct hive_session *session;
     /* The nodes to try, in this order. Not owned. */
@@ -18,10 +16,8 @@ struct client_op {
     char key[64];
     /* The type and the condition of the operation. A put writes `request.number` as its value. */
     struct hive_history_op request;
-    /*
-     * If this key is not empty, a system that recognizes repeated writes by such a key repeats a write whose
-     * outcome is unknown.
-     */
+    /* If this key is not empty, a system that recognizes repeated writes by such a key repeats a write whose
+     * outcome is unknown. */
     char idempotency_key[HIVE_IDEMPOTENCY_KEY_BYTES];
     /* The timeout of each attempt (> 0), and how long to look for a leader (0 tries each address once). */
     int64_t attempt_ms, timeout_ms;
@@ -43,10 +39,8 @@ struct client_op {
     size_t attempts;
 };
 
-/*
- * Carries out the operation on the system `sys`, and blocks until it has ended. Overwrites `op->done` and
- * `op->context`.
- */
+/* Carries out the operation on the system `sys`, and blocks until it has ended. Overwrites `op->done` and
+ * `op->context`. */
 void client_op_wait(const struct hive_system *sys, struct client_op *op);
 
 /* Cancels an operation, whose `done` is then not called. A write may be applied nevertheless. */

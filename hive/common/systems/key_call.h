@@ -82,9 +82,8 @@ struct key_store {
 /* Frees what the call owns, and zeroes it. */
 void key_call_finish(struct key_call *call);
 
-/*
- * Appends an entry of unknown size to the list, and returns it. The pointer is valid until the list changes.
- */
+/* Appends an entry of unknown size to the list, and returns it. The pointer is valid until the list
+ * changes. */
 struct key_entry *key_list_add(struct key_list *list);
 /* Frees all entries of the list but the first `count`. A count of 0 frees all memory of the list. */
 void key_list_cut(struct key_list *list, size_t count);

@@ -1,8 +1,6 @@
-/*
- * The interface to the systems that launcher runs and hivetop shows: Hive, etcd and a user's own replica.
+/* The interface to the systems that launcher runs and hivetop shows: Hive, etcd and a user's own replica.
  * Each system has a folder here, and one struct hive_system, which is its row in the table of systems. What a
- * system lacks is NULL or false. No function blocks: `done` is called by the session's HTTP client.
- */
+ * system lacks is NULL or false. No function blocks: `done` is called by the session's HTTP client. */
 #ifndef INTERNAL_SYSTEM_H
 #define INTERNAL_SYSTEM_H
 
@@ -84,10 +82,8 @@ struct hive_change {
     /* That member's id as in its health, or empty. The id comes first, as the address may be a tunnel's. */
     char id[HIVE_NAME_BYTES];
     int64_t timeout_ms;
-    /*
-     * Receives the outcome. `status` is as for hive_call, and `text` is the reason of a failure or the
-     * result.
-     */
+    /* Receives the outcome. `status` is as for hive_call, and `text` is the reason of a failure or the
+     * result. */
     void (*done)(void *context, enum hive_exit status, const char *text);
     void *context;
     /* Set by the system: the session, and whether the change was refused for lack of a login. */
@@ -116,16 +112,12 @@ struct hive_system {
 
     /* ---- clients ---- */
 
-    /*
-     * Returns true if the answer to a health request, or its refusal, comes from this system. If the function
-     * is NULL, hivetop finds the system's clusters only through the launcher.
-     */
+    /* Returns true if the answer to a health request, or its refusal, comes from this system. If the function
+     * is NULL, hivetop finds the system's clusters only through the launcher. */
     bool (*recognize)(const struct hive_http_response *response);
-    /*
-     * Returns what the system's own client is set to for "ENDPOINTS", "CACERT", "CERT", "KEY",
+    /* Returns what the system's own client is set to for "ENDPOINTS", "CACERT", "CERT", "KEY",
      * "INSECURE_SKIP_TLS_VERIFY", "USER" or "PASSWORD", or NULL. Only systems with certificates and users
-     * have it.
-     */
+     * have it. */
     const char *(*credentials)(const char *setting);
     /* Requests the health of a node. It is NULL if the node itself answers GET /healthz. */
     hive_health_getter *health;
@@ -138,10 +130,8 @@ struct hive_system {
 
     /* ---- the launcher ---- */
 
-    /*
-     * Starts a change of the members, for SYSTEM_MEMBERSHIP. If the function is NULL, new members join by
-     * themselves, and serve /members of docs/api.md.
-     */
+    /* Starts a change of the members, for SYSTEM_MEMBERSHIP. If the function is NULL, new members join by
+     * themselves, and serve /members of docs/api.md. */
     void (*change)(struct hive_session *session, struct hive_change *change);
     /* Appends the environment of clients: NAME=VALUE, or NAME to unset it. Commas separate `addresses`. */
     void (*variables)(const struct hive_cluster_file *cluster, const char *addresses, const char *token,
@@ -176,10 +166,8 @@ static inline bool hive_system_has(const struct hive_system *sys, unsigned featu
     return (sys->features & features) == features;
 }
 
-/*
- * Returns why the system cannot do what needs these features, such as "it has no drones", or NULL if it has
- * all of them.
- */
+/* Returns why the system cannot do what needs these features, such as "it has no drones", or NULL if it has
+ * all of them. */
 const char *hive_system_lack(const struct hive_system *sys, unsigned features);
 
 /* Returns the system of this name, or NULL. */
@@ -188,9 +176,8 @@ const struct hive_system *hive_system_find(const char *name);
 /* Returns the system that the cluster runs. */
 const struct hive_system *hive_system_of(const struct hive_cluster_file *cluster);
 
-/*
- * Returns a copy of `text` with the system's word for a member in place of each "queen". The caller frees it.
- */
+/* Returns a copy of `text` with the system's word for a member in place of each "queen". The caller frees
+ * it. */
 char *hive_system_reword(const struct hive_system *sys, const char *text);
 
 #endif

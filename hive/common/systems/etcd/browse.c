@@ -1,8 +1,6 @@
-/*
- * Reads and changes etcd's keys for a viewer; see systems/key_call.h. Reads are serializable. Listings ask
+/* Reads and changes etcd's keys for a viewer; see systems/key_call.h. Reads are serializable. Listings ask
  * for no sorting and no values: etcd would load the whole range to sort it, and cannot cut a value short.
- * Since etcd 3.7, a key without its value also lacks its lease.
- */
+ * Since etcd 3.7, a key without its value also lacks its lease. */
 #include "systems/etcd/browse.h"
 
 #include <inttypes.h>
@@ -23,10 +21,8 @@ static void append_bytes(struct hive_buffer *json, const char *name, const char 
     hive_buffer_append_text(json, "\"");
 }
 
-/*
- * Appends the JSON fields of a serializable read of the keys from `first` up to, but not including, `end`. An
- * empty bound is sent as a single NUL, which etcd takes as no bound.
- */
+/* Appends the JSON fields of a serializable read of the keys from `first` up to, but not including, `end`. An
+ * empty bound is sent as a single NUL, which etcd takes as no bound. */
 static void append_range(struct hive_buffer *json, const struct hive_buffer *first,
                          const struct hive_buffer *end, size_t limit, bool has_values)
 {
@@ -44,11 +40,9 @@ static void send_json(struct key_call *call, enum etcd_method method, struct hiv
     hive_buffer_finish(json);
 }
 
-/*
- * Returns the prefix "NAME/" of the entry's key if the key belongs to a lock, or else an empty buffer. The
+/* Returns the prefix "NAME/" of the entry's key if the key belongs to a lock, or else an empty buffer. The
  * result points into the key. Each client that wants a lock writes NAME/LEASE, and the oldest key holds the
- * lock. If the entry's lease is not known, the form of the key decides.
- */
+ * lock. If the entry's lease is not known, the form of the key decides. */
 static struct hive_buffer lock_name(const struct key_entry *entry)
 {
     const struct hive_buffer *key = &entry->key;
@@ -98,10 +92,8 @@ static void take_rivals(const struct etcd_reply *reply, void *context)
     find_holders(call);
 }
 
-/*
- * Takes the reply with the lease of one key, and skips the key's folder if the lease shows that it is no
- * lock. This check avoids reading all values of such a folder.
- */
+/* Takes the reply with the lease of one key, and skips the key's folder if the lease shows that it is no
+ * lock. This check avoids reading all values of such a folder. */
 static void take_lease(const struct etcd_reply *reply, void *context)
 {
     struct key_call *call = context;

@@ -1,10 +1,8 @@
-/*
- * Sends calls to a member of etcd, by gRPC or by the JSON gateway, and logs in when etcd demands it.
+/* Sends calls to a member of etcd, by gRPC or by the JSON gateway, and logs in when etcd demands it.
  *
  * With TLS, gRPC is tried first, since the gateway cannot take the user from a certificate. Without TLS, the
  * gateway is tried first, since its connections can be kept. A login adds an entry to etcd's log, so there is
- * none until etcd refuses a call, and all calls share its token.
- */
+ * none until etcd refuses a call, and all calls share its token. */
 #include "systems/etcd/client.h"
 
 #include <assert.h>
@@ -101,19 +99,15 @@ void etcd_job_destroy(struct etcd_job *job)
 
 /* ---- sending ---- */
 
-/*
- * Sends an HTTP request to the job's endpoint, with the session's TLS settings and the job's timeout.
- * `request.url` holds only the path.
- */
+/* Sends an HTTP request to the job's endpoint, with the session's TLS settings and the job's timeout.
+ * `request.url` holds only the path. */
 static void start(struct etcd_job *job, struct hive_http_request request, struct hive_foreign_request foreign,
                   hive_http_done *done)
 {
     const struct hive_credentials *access = &job->session->access;
     const char *address = job->endpoint->address;
-    /*
-     * The name "localhost" also leads to ::1, where another user can listen, so it is used only with verified
-     * TLS.
-     */
+    /* The name "localhost" also leads to ::1, where another user can listen, so it is used only with verified
+     * TLS. */
     bool is_named = access->names_localhost && access->uses_tls && !access->is_unverified &&
                     strstr(address, "127.0.0.1:") == address;
     char *url = is_named ? hive_format("https://localhost%s%s", strchr(address, ':'), request.url)
@@ -132,10 +126,8 @@ void etcd_job_get(struct etcd_job *job, const char *path, hive_http_done *done)
           (struct hive_foreign_request){.is_safe = true}, done);
 }
 
-/*
- * Returns true if the endpoint may receive the password and the token: the user has named its address, or TLS
- * is verified. Without verified TLS, anybody on the way may have added an address to the list of members.
- */
+/* Returns true if the endpoint may receive the password and the token: the user has named its address, or TLS
+ * is verified. Without verified TLS, anybody on the way may have added an address to the list of members. */
 static bool is_trusted(const struct hive_credentials *access, const struct etcd_endpoint *endpoint)
 {
     for (size_t i = 0; i < access->named_count; i++)
@@ -288,10 +280,8 @@ static void wait_for_login(struct call *call)
     free(json);
 }
 
-/*
- * Returns true if etcd has refused the call for lack of a valid token, so that a login may help. Two of the
- * errors have no codes of their own; etcd's client recognizes them by their texts, too.
- */
+/* Returns true if etcd has refused the call for lack of a valid token, so that a login may help. Two of the
+ * errors have no codes of their own; etcd's client recognizes them by their texts, too. */
 static bool needs_login(const struct call *call, const struct etcd_reply *reply)
 {
     if (reply->code <= 0 || call->method == ETCD_AUTHENTICATE || call->has_waited)
@@ -302,10 +292,8 @@ static bool needs_login(const struct call *call, const struct etcd_reply *reply)
            strcmp(reply->message, "etcdserver: revision of auth store is old") == 0;
 }
 
-/*
- * Returns a trusted endpoint for the call: its own, or another one if any member can serve the call. Returns
- * NULL if there is none.
- */
+/* Returns a trusted endpoint for the call: its own, or another one if any member can serve the call. Returns
+ * NULL if there is none. */
 static struct etcd_endpoint *find_trusted(const struct call *call)
 {
     const struct hive_session *session = call->job.session;
@@ -319,10 +307,8 @@ static struct etcd_endpoint *find_trusted(const struct call *call)
     return other;
 }
 
-/*
- * Repeats a refused call with the user's token, after a login if needed, or ends the call with the reason why
- * that is not possible.
- */
+/* Repeats a refused call with the user's token, after a login if needed, or ends the call with the reason why
+ * that is not possible. */
 static void repeat_as_user(struct call *call)
 {
     const struct etcd_state *state = call->job.session->state;
@@ -360,10 +346,8 @@ bool etcd_is_in_doubt(const struct etcd_reply *reply)
     return code && reply->was_sent && !is_refusal;
 }
 
-/*
- * Fills in `reply` from an HTTP response. Returns the JSON document that the reply points into, which the
- * caller deletes, or NULL.
- */
+/* Fills in `reply` from an HTTP response. Returns the JSON document that the reply points into, which the
+ * caller deletes, or NULL. */
 static cJSON *read_reply(const struct call *call, const struct hive_http_response *response,
                          struct etcd_reply *reply)
 {
@@ -389,10 +373,8 @@ static cJSON *read_reply(const struct call *call, const struct hive_http_respons
     return json;
 }
 
-/*
- * Returns true if a failed call may be repeated by the other transport (gRPC or the gateway). A change is
- * repeated only if it was certainly not made.
- */
+/* Returns true if a failed call may be repeated by the other transport (gRPC or the gateway). A change is
+ * repeated only if it was certainly not made. */
 static bool may_switch(const struct call *call, int status, int code)
 {
     bool is_misunderstood = code == -EPROTO || code == -EIO || code == -ECONNRESET;

@@ -17,9 +17,8 @@ enum {
 
 /* The result of a call. It is valid until the callback returns. */
 struct etcd_reply {
-    /*
-     * 0, a status code of gRPC, or a negative errno if etcd has not answered (-EPROTO if another server has).
-     */
+    /* 0, a status code of gRPC, or a negative errno if etcd has not answered (-EPROTO if another server
+     * has). */
     int code;
     /* Unless `code` is 0: the reason of the failure, and whether the member may have received the request. */
     const char *message;
@@ -36,25 +35,19 @@ bool etcd_is_in_doubt(const struct etcd_reply *reply);
 
 typedef void etcd_done(const struct etcd_reply *reply, void *context);
 
-/*
- * Sends the request `json`, which is copied, to the member at `address`. The session's HTTP client calls
+/* Sends the request `json`, which is copied, to the member at `address`. The session's HTTP client calls
  * `done` once, after this function has returned. If etcd demands a user, the session logs in and repeats the
- * request. The timeout applies to each attempt.
- */
+ * request. The timeout applies to each attempt. */
 void etcd_call(struct hive_session *session, const char *address, enum etcd_method method, const char *json,
                int64_t timeout_ms, etcd_done *done, void *context);
 
-/*
- * Sends a request as etcd_call does, but never logs in; it only uses the token that the session already has.
- * A login needs a majority, and may take long.
- */
+/* Sends a request as etcd_call does, but never logs in; it only uses the token that the session already has.
+ * A login needs a majority, and may take long. */
 void etcd_call_without_login(struct hive_session *session, const char *address, enum etcd_method method,
                              const char *json, int64_t timeout_ms, etcd_done *done, void *context);
 
-/*
- * Requests the state of a member, and passes it to `done` as if the member had answered GET /healthz. The
- * requests add nothing to etcd's log.
- */
+/* Requests the state of a member, and passes it to `done` as if the member had answered GET /healthz. The
+ * requests add nothing to etcd's log. */
 void etcd_health(struct hive_session *session, const char *address, int64_t timeout_ms, hive_http_done *done,
                  void *context);
 

@@ -21,10 +21,8 @@ static void add_members(const struct hive_launch *launch, struct words *command)
     hive_buffer_finish(&all);
 }
 
-/*
- * Appends the options for the election timeout and the heartbeat, if either is set. etcd takes the shortest
- * timeout, and waits up to twice as long.
- */
+/* Appends the options for the election timeout and the heartbeat, if either is set. etcd takes the shortest
+ * timeout, and waits up to twice as long. */
 static void add_timers(const struct hive_launch *launch, struct words *command)
 {
     int64_t election_ms = launch->election_timeout.min_ms, heartbeat_ms = launch->heartbeat_ms;
@@ -54,10 +52,8 @@ void etcd_command(const struct hive_launch *launch, struct words *command)
                    strcmp(launch->log_level, "warning") == 0 ? "warn" : launch->log_level);
 }
 
-/*
- * Every variable ETCD_… is an option that is meant for another cluster. The exception lets etcd 3.4 run on
- * ARM.
- */
+/* Every variable ETCD_… is an option that is meant for another cluster. The exception lets etcd 3.4 run on
+ * ARM. */
 bool etcd_withholds(const char *variable)
 {
     return strstr(variable, "ETCD_") == variable && strstr(variable, "ETCD_UNSUPPORTED_ARCH=") != variable;

@@ -40,10 +40,8 @@ static void set_fact(struct fact *fact, const struct etcd_reply *reply)
              reply->code == ETCD_PERMISSION_DENIED ? "; name a user with the role root" : "");
 }
 
-/*
- * Repeats a request with a login, and returns true. Returns false if the probe has tried a login already, or
- * if the member has no leader, so that a login is bound to fail.
- */
+/* Repeats a request with a login, and returns true. Returns false if the probe has tried a login already, or
+ * if the member has no leader, so that a login is bound to fail. */
 static bool repeat_with_login(struct probe *probe, enum etcd_method method, etcd_done *done)
 {
     const struct etcd_job *job = &probe->job;
@@ -106,11 +104,9 @@ static double metric(const struct hive_http_response *response, const char *star
     return value > 0 && value < 1e13 ? value : 0;
 }
 
-/*
- * Stores the member's version, learner flag, database sizes and sync time from an answer of /metrics. The
+/* Stores the member's version, learner flag, database sizes and sync time from an answer of /metrics. The
  * status has most of these, too, but it may be refused. The first sync time is the mean since the member's
- * start.
- */
+ * start. */
 static void take_database(struct etcd_endpoint *endpoint, const struct hive_http_response *response)
 {
     const char *version = find_metric(response, "\netcd_server_version{server_version=\"");
@@ -155,10 +151,8 @@ static void request_metrics(struct probe *probe)
         report(probe);
 }
 
-/*
- * Stores the list of members from a reply, and continues the probe with the metrics. A learner refuses to
- * list the members.
- */
+/* Stores the list of members from a reply, and continues the probe with the metrics. A learner refuses to
+ * list the members. */
 static void take_members(const struct etcd_reply *reply, void *context)
 {
     struct probe *probe = context;
@@ -204,10 +198,8 @@ static void request_members(struct probe *probe)
         request_metrics(probe);
 }
 
-/*
- * Returns true if the counter `name` is lower in `now` than in `before`. Only a restart may cause that, so
- * /metrics must show whether there was one.
- */
+/* Returns true if the counter `name` is lower in `now` than in `before`. Only a restart may cause that, so
+ * /metrics must show whether there was one. */
 static bool went_back(const cJSON *before, const cJSON *now, const char *name)
 {
     return etcd_number(now, name) < etcd_number(before, name);
@@ -238,10 +230,8 @@ static void take_vars(struct hive_http_response *response, void *context)
     request_members(probe);
 }
 
-/*
- * Returns true if `address` is where the member `id` listens for its peers. A new member is listed with that
- * address, and answers gRPC there, too. That address must not take the place of its address for clients.
- */
+/* Returns true if `address` is where the member `id` listens for its peers. A new member is listed with that
+ * address, and answers gRPC there, too. That address must not take the place of its address for clients. */
 static bool is_for_peers(const struct etcd_state *state, uint64_t id, const char *address)
 {
     for (const struct etcd_endpoint *other = state->endpoints; other; other = other->next) {

@@ -1,7 +1,5 @@
-/*
- * Adds, promotes and removes members of etcd, and transfers the leadership. etcd knows members by id, so each
- * change begins by requesting the list of members.
- */
+/* Adds, promotes and removes members of etcd, and transfers the leadership. etcd knows members by id, so each
+ * change begins by requesting the list of members. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -31,10 +29,8 @@ static void take_outcome(const struct etcd_reply *reply, void *context)
                  reply->code ? reply->message : "");
 }
 
-/*
- * Returns true if `member`, an entry of etcd's list, is the member that the change is about. The peer port is
- * compared if it is known, since a member has no client URL before its first start.
- */
+/* Returns true if `member`, an entry of etcd's list, is the member that the change is about. The peer port is
+ * compared if it is known, since a member has no client URL before its first start. */
 static bool is_meant(const struct hive_change *change, const cJSON *member)
 {
     char peer[64];
@@ -48,10 +44,8 @@ static bool is_meant(const struct hive_change *change, const cJSON *member)
     return false;
 }
 
-/*
- * Ends an admission with the value of --initial-cluster for the new member. Only the new member's own name
- * matters in that value, so the others are named by their ids.
- */
+/* Ends an admission with the value of --initial-cluster for the new member. Only the new member's own name
+ * matters in that value, so the others are named by their ids. */
 static void take_added(const struct etcd_reply *reply, void *context)
 {
     struct hive_change *change = context;

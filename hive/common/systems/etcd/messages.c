@@ -185,10 +185,8 @@ static bool read_varint(const uint8_t **at, const uint8_t *end, uint64_t *number
 
 static cJSON *decode_message(const struct etcd_field *fields, const uint8_t *at, const uint8_t *end);
 
-/*
- * Returns the JSON for one value of a field, or NULL if a nested message is damaged. `number` is the value
- * itself, or the length of `content`. No table contains itself, which limits the depth of the recursion.
- */
+/* Returns the JSON for one value of a field, or NULL if a nested message is damaged. `number` is the value
+ * itself, or the length of `content`. No table contains itself, which limits the depth of the recursion. */
 static cJSON *decode_value(const struct etcd_field *field, uint64_t number, const uint8_t *content)
 {
     struct hive_buffer text = {0};
@@ -209,10 +207,8 @@ static cJSON *decode_value(const struct etcd_field *field, uint64_t number, cons
     return value;
 }
 
-/*
- * Decodes the field at `*at` into `json`, and advances `*at`. `field` is the table of known fields; others
- * are skipped. Returns false if the data is damaged.
- */
+/* Decodes the field at `*at` into `json`, and advances `*at`. `field` is the table of known fields; others
+ * are skipped. Returns false if the data is damaged. */
 static bool decode_field(const struct etcd_field *field, const uint8_t **at, const uint8_t *end, cJSON *json)
 {
     uint64_t tag, number;

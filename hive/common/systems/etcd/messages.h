@@ -32,16 +32,12 @@ struct etcd_route {
 };
 extern const struct etcd_route etcd_routes[ETCD_METHODS];
 
-/*
- * Encodes the message `json` and appends it to `frame` as a frame of gRPC. All fields of the message must be
- * in the table `fields`.
- */
+/* Encodes the message `json` and appends it to `frame` as a frame of gRPC. All fields of the message must be
+ * in the table `fields`. */
 void etcd_encode(const struct etcd_field *fields, const cJSON *json, struct hive_buffer *frame);
 
-/*
- * Decodes a frame of gRPC into JSON, and leaves out fields that are not in the table. Returns NULL if the
- * frame is damaged. The caller owns the result.
- */
+/* Decodes a frame of gRPC into JSON, and leaves out fields that are not in the table. Returns NULL if the
+ * frame is damaged. The caller owns the result. */
 cJSON *etcd_decode(const struct etcd_field *fields, const void *frame, size_t bytes);
 
 /* Returns the numeric or boolean field `name` of `object`, or 0 if it is missing. `object` may be NULL. */

@@ -1,8 +1,6 @@
-/*
- * Carries out a client's get, put or delete on etcd. A write is a transaction that reads the key first, so
+/* Carries out a client's get, put or delete on etcd. A write is a transaction that reads the key first, so
  * that its answer shows what it has found. etcd cannot recognize a repeated write, so a write that may have
- * arrived is never sent again.
- */
+ * arrived is never sent again. */
 #include "systems/etcd/operate.h"
 
 #include <inttypes.h>
@@ -20,10 +18,8 @@ static void append_text(struct hive_buffer *json, const char *before, const char
     hive_buffer_format(json, "\"%s", after);
 }
 
-/*
- * Appends the JSON of the transaction for a put or delete, with its condition. A missing key has the revision
- * 0, so "if the key exists" is expressed as the failure of a comparison with 0.
- */
+/* Appends the JSON of the transaction for a put or delete, with its condition. A missing key has the revision
+ * 0, so "if the key exists" is expressed as the failure of a comparison with 0. */
 static void append_write(struct hive_buffer *json, const struct client_op *op)
 {
     const struct hive_history_op *request = &op->request;

@@ -32,10 +32,8 @@ const cJSON *etcd_find_member(const cJSON *members, uint64_t id)
     return member;
 }
 
-/*
- * Chooses from a list of URLs, which begins with `url`, the one that is most likely to work from here, and
- * writes its address to `best`. Returns false if the list has no valid URL.
- */
+/* Chooses from a list of URLs, which begins with `url`, the one that is most likely to work from here, and
+ * writes its address to `best`. Returns false if the list has no valid URL. */
 static bool choose_url(const struct report *report, const cJSON *url, struct hive_address *best)
 {
     int best_rank = 0;
@@ -55,11 +53,9 @@ static bool choose_url(const struct report *report, const cJSON *url, struct hiv
     return best_rank > 0;
 }
 
-/*
- * Writes the address of the member `id` to `text`, or "" if it is unknown. An address at which the member has
+/* Writes the address of the member `id` to `text`, or "" if it is unknown. An address at which the member has
  * answered is preferred to the advertised one, as the way there may be a tunnel. A member that has never run
- * has only an address for its peers.
- */
+ * has only an address for its peers. */
 static void find_address(const struct report *report, uint64_t id, char text[HIVE_ADDRESS_BYTES])
 {
     for (const struct etcd_endpoint *endpoint = report->endpoints; id && endpoint;
@@ -212,10 +208,8 @@ static void add_warning(const struct report *report, const char *type, const cha
     cJSON_AddStringToObject(warning, "detail", detail);
 }
 
-/*
- * Adds a warning for each alarm in the status, and advice on how to clear the alarms. Each member lists the
- * alarms of all members, as "memberID:1 alarm:NOSPACE". Any alarm stops all writes.
- */
+/* Adds a warning for each alarm in the status, and advice on how to clear the alarms. Each member lists the
+ * alarms of all members, as "memberID:1 alarm:NOSPACE". Any alarm stops all writes. */
 static void add_alarms(const struct report *report)
 {
     const char *remedy = "";
@@ -240,20 +234,16 @@ static void add_alarms(const struct report *report)
     add_fact(report, "alarms", &report->own->status_fact);
 }
 
-/*
- * Returns the size in the field `name` of the status, or else `measured`, which comes from the metrics. A
- * quota that is turned off is negative, and counts as missing.
- */
+/* Returns the size in the field `name` of the status, or else `measured`, which comes from the metrics. A
+ * quota that is turned off is negative, and counts as missing. */
 static uint64_t size_of(const struct report *report, const char *name, double measured)
 {
     uint64_t bytes = etcd_number(report->own->status, name);
     return bytes && bytes < UINT64_C(1) << 53 ? bytes : (uint64_t)measured;
 }
 
-/*
- * Adds the sizes and the quota of the database, and a warning if it is nearly full. The quota limits the size
- * of the file, not the part that is in use.
- */
+/* Adds the sizes and the quota of the database, and a warning if it is nearly full. The quota limits the size
+ * of the file, not the part that is in use. */
 static void add_database(const struct report *report)
 {
     const struct etcd_endpoint *own = report->own;
@@ -279,11 +269,9 @@ static void add_process(const struct report *report)
         add_number(usage, "sync_us", (uint64_t)ceil(own->sync_us.rate));
 }
 
-/*
- * Returns the endpoint whose list of members the report uses, or NULL. That is the member itself, or else the
+/* Returns the endpoint whose list of members the report uses, or NULL. That is the member itself, or else the
  * endpoint with the newest list that has this member. A list that the leader's progress contradicts is out of
- * date.
- */
+ * date. */
 static const struct etcd_endpoint *find_lister(const struct report *report)
 {
     const struct etcd_endpoint *own = report->own, *best = NULL;

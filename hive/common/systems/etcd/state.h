@@ -61,10 +61,8 @@ struct etcd_state {
     struct hive_error rejection;
 };
 
-/*
- * Allocates a zeroed block of `bytes` that begins with a job for `address`, and returns it. The session owns
- * the block.
- */
+/* Allocates a zeroed block of `bytes` that begins with a job for `address`, and returns it. The session owns
+ * the block. */
 void *etcd_job_create(struct hive_session *session, size_t bytes, const char *address, int64_t timeout_ms,
                       void *context);
 void etcd_job_destroy(struct etcd_job *job);
@@ -72,10 +70,8 @@ void etcd_job_destroy(struct etcd_job *job);
 /* Sends GET PATH to the job's endpoint. The context of `done` is the job. */
 void etcd_job_get(struct etcd_job *job, const char *path, hive_http_done *done);
 
-/*
- * Returns what is known of the endpoint's member, as a JSON document like that of /healthz. The caller frees
- * it.
- */
+/* Returns what is known of the endpoint's member, as a JSON document like that of /healthz. The caller frees
+ * it. */
 char *etcd_report(const struct hive_session *session, const struct etcd_endpoint *endpoint);
 
 /* Returns the member with this id from a JSON list of members, or NULL. `members` may be NULL. */

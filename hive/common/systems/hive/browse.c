@@ -11,10 +11,8 @@
 #include "hive/encoding.h"
 #include "hive/json.h"
 
-/*
- * Appends the parameter `after` that makes a listing begin at the key `first`. A listing begins after a key,
- * so the value is the greatest possible key that is less than `first`.
- */
+/* Appends the parameter `after` that makes a listing begin at the key `first`. A listing begins after a key,
+ * so the value is the greatest possible key that is less than `first`. */
 static void append_after(struct hive_buffer *url, const struct hive_buffer *first)
 {
     struct hive_buffer key = {0}, base64 = {0};

@@ -8,11 +8,9 @@
 
 #include "hive/memory.h"
 
-/*
- * Appends the option `name` with the addresses of all queens except node number `except`, which may be
+/* Appends the option `name` with the addresses of all queens except node number `except`, which may be
  * SIZE_MAX. Running queens come first, because a node tries one after the other. Returns the number of
- * addresses.
- */
+ * addresses. */
 static size_t add_queens(struct words *command, const char *name,
                          const struct hive_cluster_file *cluster_file, size_t except)
 {

@@ -4,11 +4,9 @@
 
 #include "systems/system.h"
 
-/*
- * Appends the command line of a queen or a drone. Once the cluster has formed, queens are started with
- * --join: a queen with an empty disk must not form a second cluster, and for other queens the option has no
- * effect.
- */
+/* Appends the command line of a queen or a drone to `command`. A queen that is to restore a backup gets
+ * --restore. Once the cluster has formed and has other queens, a queen gets --join, so that one with an empty
+ * disk cannot form a second cluster. In all other cases, a queen gets --queen-list. */
 void hive_launch_command(const struct hive_launch *launch, struct words *command);
 void hive_launch_variables(const struct hive_cluster_file *cluster, const char *addresses, const char *token,
                            struct words *variables);

@@ -1,7 +1,5 @@
-/*
- * Carries out a client's get, put or delete on Hive. The outcome of a write is as exact as HTTP allows: it
- * was done, it was refused, or it is unknown.
- */
+/* Carries out a client's get, put or delete on Hive. The outcome of a write is as exact as HTTP allows: it
+ * was done, it was refused, or it is unknown. */
 #include "systems/hive/operate.h"
 
 #include <inttypes.h>
