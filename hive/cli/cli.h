@@ -146,6 +146,10 @@ cJSON *cli_get_json(const struct cli *cli, const char *path, enum hive_exit *exi
  * finishes `health`. */
 void cli_get_health(const char *address, int64_t timeout_ms, struct hive_health *health);
 
+/* The parameter of a query that requests the largest page of a list. */
+#define CLI_PAGE "limit=1000"
+_Static_assert(HIVE_LIST_ENTRIES == 1000, "CLI_PAGE requests the largest page");
+
 /* Gets the pages of a list, and passes each to `take`, which may change it and does not delete it, until one
  * returns an error. `first` is the path of the first page, with a query ("/tasks?limit=9"). */
 typedef enum hive_exit cli_take_page(cJSON *page, void *context);

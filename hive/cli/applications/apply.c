@@ -162,14 +162,12 @@ static enum hive_exit find_unfinished(struct apply *apply)
 static enum hive_exit find_newest(const struct apply *apply, const char *name, cJSON **task)
 {
     enum hive_exit result;
-    char *path = hive_format("/tasks?limit=%d&name=%s", HIVE_LIST_ENTRIES, name);
-    cJSON *all = cli_get_pages(&apply->cli, path, "tasks", &result);
+    cJSON *all = cli_task_named(&apply->cli, name, &result);
     const cJSON *list = hive_json_find(all, "tasks");
     for (int i = cJSON_GetArraySize(list); i-- > 0 && !result && !*task;)
         if (is_independent(cJSON_GetArrayItem(list, i)))
             result = get_own(apply, cJSON_GetArrayItem(list, i), task);
     cJSON_Delete(all);
-    free(path);
     return result;
 }
 

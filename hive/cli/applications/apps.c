@@ -150,15 +150,13 @@ static int run_apps(struct cli *cli)
 {
     struct overview overview = {.application = cli->arguments.count ? cli->arguments.items[0] : NULL,
                                 .latest = cJSON_CreateObject()};
-    char *path = hive_format("/tasks?limit=%d", HIVE_LIST_ENTRIES);
-    enum hive_exit result = cli_each_page(cli, path, take_page, &overview);
+    enum hive_exit result = cli_each_page(cli, "/tasks?" CLI_PAGE, take_page, &overview);
     if (!result && overview.application && !overview.latest->child)
         result =
             cli_fail(HIVE_EXIT_NOT_FOUND, "the leader reports no application '%s': 'hive apps' lists them",
                      overview.application);
     if (!result)
         result = cli_print(cli, sort(&overview), print);
-    free(path);
     cJSON_Delete(overview.latest);
     return (int)result;
 }

@@ -150,7 +150,7 @@ static char *full_name(const char *application, const char *label)
  * being deleted. Returns NULL after an error. */
 static cJSON *list_data(const struct cli *cli, enum hive_exit *status)
 {
-    cJSON *list = cli_get_pages(cli, "/data?limit=1000", "directories", status);
+    cJSON *list = cli_get_pages(cli, "/data?" CLI_PAGE, "directories", status);
     cJSON *entries = list ? cJSON_CreateArray() : NULL;
     const cJSON *data, *all = hive_json_find(list, "directories");
     cJSON_ArrayForEach(data, all) {

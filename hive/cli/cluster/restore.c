@@ -182,7 +182,7 @@ static void assign(struct restore *restore, int least_likeness)
 static enum hive_exit choose_drones(struct restore *restore)
 {
     const struct holder any = {0};
-    enum hive_exit status = cli_each_page(&restore->cli, "/drones?limit=1000", add_drones, restore);
+    enum hive_exit status = cli_each_page(&restore->cli, "/drones?" CLI_PAGE, add_drones, restore);
     if (status || !restore->count)
         return status;
     if (!restore->drone_count)
@@ -275,7 +275,7 @@ static int put_back(struct restore *restore, const struct entry *entry)
     words_append_quoted(&command, data_site_label(&archive.site));
     choice.command = command.data;
     if (!status && !is_there)
-        status = cli_each_page(&restore->cli, "/data?limit=1000", refuse_other_copy, &choice);
+        status = cli_each_page(&restore->cli, "/data?" CLI_PAGE, refuse_other_copy, &choice);
     if (!status && !is_there)
         status = data_archive_restore(&restore->cli, &archive);
     cJSON *done = cJSON_GetObjectItemCaseSensitive(restore->report, is_there ? "kept" : "restored");

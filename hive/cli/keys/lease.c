@@ -33,9 +33,7 @@ static enum hive_exit print_leases(const cJSON *json)
 static enum hive_exit list(const struct cli *cli)
 {
     enum hive_exit exit_status;
-    char *path = hive_format("/leases?limit=%d", HIVE_LIST_ENTRIES);
-    cJSON *json = cli_get_pages(cli, path, "leases", &exit_status);
-    free(path);
+    cJSON *json = cli_get_pages(cli, "/leases?" CLI_PAGE, "leases", &exit_status);
     return json ? cli_print(cli, json, print_leases) : exit_status;
 }
 

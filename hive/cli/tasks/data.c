@@ -106,12 +106,10 @@ static enum hive_exit add_page(cJSON *page, void *context)
 
 static enum hive_exit list(const struct cli *cli)
 {
-    char *path = hive_format("/data?limit=%d", HIVE_LIST_ENTRIES);
     cJSON *json = cJSON_CreateObject();
     cJSON_AddArrayToObject(json, "directories");
     cJSON_AddArrayToObject(json, "copies");
-    enum hive_exit exit_status = cli_each_page(cli, path, add_page, json);
-    free(path);
+    enum hive_exit exit_status = cli_each_page(cli, "/data?" CLI_PAGE, add_page, json);
     if (!exit_status)
         return cli_print(cli, json, print_data);
     cJSON_Delete(json);

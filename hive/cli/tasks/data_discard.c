@@ -47,9 +47,7 @@ static enum hive_exit search_page(cJSON *page, void *context)
 
 static enum hive_exit find(const struct cli *cli, struct search *search)
 {
-    char *path = hive_format("/data?limit=%d", HIVE_LIST_ENTRIES);
-    enum hive_exit status = cli_each_page(cli, path, search_page, search);
-    free(path);
+    enum hive_exit status = cli_each_page(cli, "/data?" CLI_PAGE, search_page, search);
     if (status || search->count == 1)
         return status;
     if (search->count)

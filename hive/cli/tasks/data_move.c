@@ -131,11 +131,10 @@ static enum hive_exit move(struct data_hold *hold, struct data_link *target)
 
 static enum hive_exit conclude(struct data_hold *hold, const struct data_link *target)
 {
-    char size[HIVE_USAGE_TEXT_BYTES], *list = hive_format("/data?limit=%d", HIVE_LIST_ENTRIES);
+    char size[HIVE_USAGE_TEXT_BYTES];
     enum hive_exit status = data_hold_await_confirmed(hold);
-    if (!status && cli_each_page(hold->cli, list, delete_leftovers, hold))
+    if (!status && cli_each_page(hold->cli, "/data?" CLI_PAGE, delete_leftovers, hold))
         status = HIVE_EXIT_INCOMPLETE;
-    free(list);
     if (!status)
         status = data_hold_await_start(hold);
     if (status)

@@ -102,9 +102,7 @@ static enum hive_exit print_drone_list(const cJSON *json)
 
 static cJSON *get_drones(const struct cli *cli, enum hive_exit *exit_status)
 {
-    char path[32];
-    snprintf(path, sizeof path, "/drones?limit=%d", HIVE_LIST_ENTRIES);
-    return cli_get_pages(cli, path, "drones", exit_status);
+    return cli_get_pages(cli, "/drones?" CLI_PAGE, "drones", exit_status);
 }
 
 static void search_absent(const cJSON *entries, const char *word, char found[HIVE_ADDRESS_BYTES])
@@ -145,7 +143,7 @@ char *cli_list_data_of_drone(const struct cli *cli, const char *address, bool on
     struct hive_buffer names = {0};
     struct cli asker = *cli;
     asker.harmless_problem = "not-found"; /* queens of 1.0.0 have no data */
-    cJSON *list = cli_get_pages(&asker, "/data?limit=1000", "directories", &(enum hive_exit){0});
+    cJSON *list = cli_get_pages(&asker, "/data?" CLI_PAGE, "directories", &(enum hive_exit){0});
     const cJSON *entry, *entries = hive_json_find(list, "directories");
     cJSON_ArrayForEach(entry, entries) {
         struct data_record data = {0};

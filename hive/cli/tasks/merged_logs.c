@@ -95,11 +95,11 @@ static void read_instance(struct merge *merge, const struct hive_task *task, con
     fflush(stdout);
 }
 
-static enum hive_exit read_round(struct merge *merge, const char *path, const cJSON *service)
+static enum hive_exit read_round(struct merge *merge, const char *name, const cJSON *service)
 {
     enum hive_exit exit_status;
     const cJSON *entry;
-    cJSON *json = cli_get_pages(merge->cli, path, "tasks", &exit_status);
+    cJSON *json = cli_task_named(merge->cli, name, &exit_status);
     merge->is_active = merge->has_printed = false;
     cJSON_ArrayForEach(entry, cJSON_GetObjectItemCaseSensitive(json, "tasks")) {
         struct hive_task task = hive_task_of(entry);
@@ -129,18 +129,14 @@ enum hive_exit cli_merge_logs(const struct cli *cli, const char *id, bool follow
                           .follow = follow,
                           .lines = lines,
                           .skips_ended = !hive_task_is_finished(&service)};
-    char *start = hive_format("/tasks?limit=%d&name=", HIVE_LIST_ENTRIES);
-    char *path = cli_path(start, hive_task_label(&service), "");
     for (int pause_ms = 0; exit_status == HIVE_EXIT_OK;) {
-        exit_status = read_round(&merge, path, json);
+        exit_status = read_round(&merge, hive_task_label(&service), json);
         if (!merge.is_active)
             break;
         pause_ms = cli_longer_pause(merge.has_printed ? 0 : pause_ms);
         cli_pause(pause_ms);
     }
     drop_unlisted(&merge);
-    free(start);
-    free(path);
     cJSON_Delete(json);
     return exit_status == HIVE_EXIT_OK && merge.has_failed ? HIVE_EXIT_FAILED : exit_status;
 }

@@ -48,16 +48,13 @@ bool cli_task_explain(const struct hive_task *task, char explained[HIVE_ERROR_BY
 
 cJSON *cli_task_unfinished(const struct cli *cli, enum hive_exit *exit_status)
 {
-    char path[48];
-    snprintf(path, sizeof path, "/tasks?unfinished=1&limit=%d", HIVE_LIST_ENTRIES);
-    return cli_get_pages(cli, path, "tasks", exit_status);
+    return cli_get_pages(cli, "/tasks?unfinished=1&" CLI_PAGE, "tasks", exit_status);
 }
 
 cJSON *cli_task_named(const struct cli *cli, const char *name, enum hive_exit *exit_status)
 {
-    char *start = hive_format("/tasks?limit=%d&name=", HIVE_LIST_ENTRIES), *path = cli_path(start, name, "");
+    char *path = cli_path("/tasks?" CLI_PAGE "&name=", name, "");
     cJSON *json = cli_get_pages(cli, path, "tasks", exit_status);
-    free(start);
     free(path);
     return json;
 }

@@ -91,9 +91,7 @@ static enum hive_exit print_tasks(const cJSON *json)
 
 static cJSON *get_tasks(const struct tasks *tasks, enum hive_exit *exit_status)
 {
-    char path[64];
-    snprintf(path, sizeof path, "/tasks?limit=%d", HIVE_LIST_ENTRIES);
-    cJSON *json = cli_get_pages(&tasks->cli, path, "tasks", exit_status);
+    cJSON *json = cli_get_pages(&tasks->cli, "/tasks?" CLI_PAGE, "tasks", exit_status);
     cJSON *entries = cJSON_GetObjectItemCaseSensitive(json, "tasks");
     for (cJSON *entry = entries && tasks->state >= 0 ? entries->child : NULL, *next; entry; entry = next) {
         struct hive_task task = hive_task_of(entry);

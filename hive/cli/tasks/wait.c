@@ -214,7 +214,7 @@ static void warn_of_ports(const struct cli *cli, const cJSON *task)
     enum hive_exit ignored;
     if (!cJSON_GetArraySize(cJSON_GetObjectItemCaseSensitive(program, "publish")))
         return;
-    cJSON *list = cli_get_pages(cli, "/drones?limit=1000", "drones", &ignored);
+    cJSON *list = cli_get_pages(cli, "/drones?" CLI_PAGE, "drones", &ignored);
     cJSON_ArrayForEach(drone, cJSON_GetObjectItemCaseSensitive(list, "drones")) {
         cJSON_ArrayForEach(warning, cJSON_GetObjectItemCaseSensitive(drone, "warnings")) {
             const char *detail = json_text(warning, "detail");
