@@ -230,7 +230,7 @@ void cli_end(struct cli *cli)
 static enum hive_exit fail_call(const struct cli *cli, enum hive_exit exit_status,
                                 const struct hive_answer *answer, const char *message)
 {
-    uint64_t index = strtoull(answer->etag + (*answer->etag == '"'), NULL, 10);
+    uint64_t index = cli_etag_index(answer);
     if (answer->status == 409 && exit_status == HIVE_EXIT_FAILED) /* not possible in the present state */
         exit_status = HIVE_EXIT_CONFLICT;
     if (answer->status == 400 && exit_status == HIVE_EXIT_FAILED) /* a mistake that only the queen has seen */
@@ -409,11 +409,16 @@ void cli_add_drone_note(struct cli_table *table, const cJSON *drone)
     hive_buffer_finish(&note);
 }
 
+int64_t cli_number(const cJSON *object, const char *name)
+{
+    int64_t number = 0;
+    hive_json_int(object, name, 0, INT64_MAX, &number, NULL);
+    return number;
+}
+
 int64_t cli_now_ms(const cJSON *json)
 {
-    int64_t now_ms = 0;
-    hive_json_int(json, "now_ms", 0, INT64_MAX, &now_ms, NULL);
-    return now_ms;
+    return cli_number(json, "now_ms");
 }
 
 void cli_print_json(cJSON *json)

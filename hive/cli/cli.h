@@ -227,6 +227,15 @@ void cli_add_drone_note(struct cli_table *table, const cJSON *drone);
 /* The state of a drone for lists: "draining" instead of "healthy" if it gets no more tasks. */
 const char *cli_drone_state(const char *state, bool is_draining);
 
+/* Returns the field `name` of the object if it is a whole number that is not negative, or else 0. */
+int64_t cli_number(const cJSON *object, const char *name);
+
+/* Returns the log index in the ETag of an answer, or 0 if the answer has none. */
+static inline uint64_t cli_etag_index(const struct hive_answer *answer)
+{
+    return strtoull(answer->etag + (*answer->etag == '"'), NULL, 10);
+}
+
 /* The sender's time in a document with timestamps, for their ages; 0 if an older node does not send it. */
 int64_t cli_now_ms(const cJSON *json);
 

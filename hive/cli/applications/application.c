@@ -1,5 +1,6 @@
 /* The outline of an application file: its name, its entries, and their order. */
 #include "cli/applications/application.h"
+#include "base/json.h"
 
 #include <errno.h>
 
@@ -62,12 +63,7 @@ const struct application_entry *application_find(const struct application *appli
 
 bool application_depends_on(const struct application_entry *entry, const char *name)
 {
-    const cJSON *item, *list = hive_json_find(entry->node, "depends_on");
-    cJSON_ArrayForEach(item, list) {
-        if (strcmp(item->valuestring, name) == 0)
-            return true;
-    }
-    return false;
+    return json_list_has(hive_json_find(entry->node, "depends_on"), name);
 }
 
 static int check_name(const struct application *application, const cJSON *node, const char *name,

@@ -27,13 +27,10 @@ static bool is_inherited(const cJSON *directory)
  * Data without a generation is from a cluster that does not record owners yet, so only its name counts. */
 static bool is_data_of(const cJSON *directory, const char *application, const char *name)
 {
-    const char *label = "", *owner = "";
-    int64_t generation = 0;
-    hive_json_string(directory, "name", &label, NULL);
-    hive_json_string(directory, "application", &owner, NULL);
-    hive_json_int(directory, "generation", 0, INT64_MAX, &generation, NULL);
-    return fsm_name_matches(label, owner, name) &&
-           (!generation || is_inherited(directory) || strcmp(owner, application) == 0);
+    const char *owner = json_text(directory, "application");
+    return fsm_name_matches(json_text(directory, "name"), owner, name) &&
+           (!cli_number(directory, "generation") || is_inherited(directory) ||
+            strcmp(owner, application) == 0);
 }
 
 static const cJSON *find_directory(const cJSON *directories, const char *application, const char *entry,
@@ -72,9 +69,8 @@ static void report_namesakes(const char *application, const char *entry, int slo
 
 void application_report_inheritance(const char *application, const cJSON *request, const cJSON *directories)
 {
-    const char *name = "";
+    const char *name = json_text(request, "name");
     int64_t slots = 1;
-    hive_json_string(request, "name", &name, NULL);
     hive_json_int(request, "replicas", 0, HIVE_REPLICAS, &slots, NULL);
     for (int slot = 1; slot <= slots && cJSON_IsTrue(hive_json_find(application_program(request), "data"));
          slot++) {
@@ -96,10 +92,9 @@ int64_t application_data_index(const struct application *application, const stru
     hive_json_int(entry->request, "replicas", 0, HIVE_REPLICAS, &slots, NULL);
     for (int slot = 1; slot <= slots && application_has_data(entry); slot++) {
         const cJSON *directory = find_directory(directories, application->name, entry->name, slot);
-        int64_t index = 0;
         if (!directory)
             return APPLICATION_DATA_TO_COME;
-        hive_json_int(directory, "created_index", 0, INT64_MAX, &index, NULL);
+        int64_t index = cli_number(directory, "created_index");
         if (index > newest)
             newest = index;
     }

@@ -1,6 +1,7 @@
 /* hive apply and hive down. Each run compares the file with the tasks of the cluster, and keeps no state of
  * its own, so the next run finishes one that was interrupted.
  * runs.c describes what happens if several runs of apply overlap. */
+#include "base/json.h"
 #include "cli/applications/application.h"
 #include "cli/tasks/failure.h"
 #include "cli/tasks/file_differences.h"
@@ -111,11 +112,10 @@ static bool wants_no_instances(const struct application_entry *entry)
 static enum hive_exit get_own(const struct apply *apply, const cJSON *listed, cJSON **task)
 {
     struct hive_task fields;
-    const char *owner = "";
     enum hive_exit result = cli_task_get(&apply->cli, hive_task_of(listed).id, &fields, task);
     if (!result && !application_program(*task))
         result = cli_fail(HIVE_EXIT_FAILED, "this needs the cluster's token: set HIVE_TOKEN");
-    hive_json_string(hive_json_find(application_program(*task), "env"), APPLICATION_VARIABLE, &owner, NULL);
+    const char *owner = json_text(hive_json_find(application_program(*task), "env"), APPLICATION_VARIABLE);
     hive_json_string(*task, "application", &owner, NULL);
     if (result || strcmp(owner, apply->application.name) != 0) {
         cJSON_Delete(*task);

@@ -26,13 +26,6 @@ static const char *const phase_names[] = {
     [RUN_FAILED] = "failed",
 };
 
-static int64_t number_in(const cJSON *json, const char *name)
-{
-    int64_t number = 0;
-    hive_json_int(json, name, 0, INT64_MAX, &number, NULL);
-    return number;
-}
-
 static bool has_name(const cJSON *other, const char *list, const char *name)
 {
     const cJSON *item, *items = hive_json_find(other, list);
@@ -44,7 +37,7 @@ static bool has_name(const cJSON *other, const char *list, const char *name)
 
 static bool is_later(const struct apply_run *run, const cJSON *other)
 {
-    return number_in(other, "run") > number_in(run->report, "run");
+    return cli_number(other, "run") > cli_number(run->report, "run");
 }
 
 enum run_phase run_phase_of(const cJSON *other)
@@ -63,7 +56,7 @@ const cJSON *run_find_successor(const struct apply_run *run, const char *name)
             !name || has_name(other, "names", name) || cJSON_IsTrue(hive_json_find(other, "prunes"));
         bool has_withdrawn = run_phase_of(other) == RUN_FAILED && !hive_json_has(other, "changed");
         if (has_it && !has_withdrawn && is_later(run, other) &&
-            number_in(other, "run") > number_in(latest, "run"))
+            cli_number(other, "run") > cli_number(latest, "run"))
             latest = other;
     }
     return latest;
@@ -80,7 +73,7 @@ bool run_must_spare(const struct apply_run *run, const char *job)
 
 bool run_may_miss_successors(const struct apply_run *run)
 {
-    return run->first_term && number_in(run->answer, "term") != run->first_term;
+    return run->first_term && cli_number(run->answer, "term") != run->first_term;
 }
 
 enum hive_exit run_report(struct apply_run *run, const struct cli *cli, enum run_phase phase)
@@ -104,17 +97,17 @@ enum hive_exit run_report(struct apply_run *run, const struct cli *cli, enum run
     if (!answer)
         return result;
     bool was_suspended = hive_clock_monotonic_ms() - run->reported_ms >= SUSPENDED_MS;
-    int64_t known = number_in(run_find_successor(run, NULL), "run");
+    int64_t known = cli_number(run_find_successor(run, NULL), "run");
     cJSON_Delete(run->answer);
     run->answer = answer;
     run->phase = phase;
     run->reported_ms = sent_ms;
     if (!run->first_term && hive_json_has(answer, "run")) {
-        cJSON_AddNumberToObject(run->report, "run", (double)number_in(answer, "run"));
-        run->first_term = number_in(answer, "term");
+        cJSON_AddNumberToObject(run->report, "run", (double)cli_number(answer, "run"));
+        run->first_term = cli_number(answer, "term");
     }
     const cJSON *successor = run_find_successor(run, NULL);
-    if (number_in(successor, "run") > known)
+    if (cli_number(successor, "run") > known)
         run->was_stuck |= run->is_stuck || (was_suspended && run_phase_of(successor) >= RUN_DONE);
     return HIVE_EXIT_OK;
 }

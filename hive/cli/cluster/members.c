@@ -63,13 +63,6 @@ static const cJSON *member_array(const cJSON *json)
                                             "members");
 }
 
-static int64_t last_index(const cJSON *json)
-{
-    int64_t last = 0;
-    hive_json_int(json, "last_index", 0, INT64_MAX, &last, NULL);
-    return last;
-}
-
 /* The queen that answered may know no leader, because it was removed or is cut off. */
 static bool seek_leader(const struct cli *cli, char address[HIVE_ADDRESS_BYTES])
 {
@@ -115,7 +108,7 @@ static cJSON *get_members(const struct cli *cli, bool may_seek, enum hive_exit *
 static int add_row(struct cli_table *table, const cJSON *json, const cJSON *entry, struct hive_error *error)
 {
     struct member_row row = {.match_index = -1};
-    int64_t last = last_index(json);
+    int64_t last = cli_number(json, "last_index");
     int result = hive_json_read(entry, row_fields, &row, error);
     bool is_leader = strcmp(row.address, json_text(json, "leader")) == 0;
     cli_table_add(table, "%s", row.address);
@@ -359,7 +352,7 @@ static bool is_catching_up(const struct members *members, const struct members_a
         if (is_found)
             break;
     }
-    int64_t behind = row.match_index >= 0 ? last_index(json) - row.match_index : -1,
+    int64_t behind = row.match_index >= 0 ? cli_number(json, "last_index") - row.match_index : -1,
             now_ms = hive_clock_monotonic_ms();
     cJSON_Delete(json);
     if (!is_found) {
@@ -405,7 +398,6 @@ static enum hive_exit add(const struct members *members, const char *address)
                         *error.message ? ": " : "", error.message);
     struct members_answer *queen = hive_malloc(sizeof *queen);
     struct hive_buffer body = {0};
-    int64_t index = 0;
     const char *kind = members->learner ? "learner" : "joining";
     enum hive_exit exit_status = identify(members, address, queen);
     if (exit_status == HIVE_EXIT_OK)
@@ -423,7 +415,7 @@ static enum hive_exit add(const struct members *members, const char *address)
     cJSON *json = cli_call_json(&members->cli, call, NULL, &exit_status);
     if (!json)
         goto out;
-    hive_json_int(json, "index", 0, INT64_MAX, &index, NULL);
+    int64_t index = cli_number(json, "index");
     print_done(members, json, "%s is a member now (%s, id %" PRIu64 ")", queen->address, kind, queen->id);
     if (members->wait)
         exit_status = wait_for_member(members, queen, index);

@@ -311,10 +311,9 @@ static enum hive_exit release(struct restore *restore)
     const struct hive_call confirmation = {.method = "POST", .path = "/data/confirm", .is_idempotent = true};
     const struct hive_call call = {.method = "POST", .path = "/tasks/all/release", .is_keyed = true};
     enum hive_exit status;
-    int64_t count = 0;
     cJSON_Delete(cli_call_json(&restore->cli, confirmation, NULL, &status));
     cJSON *json = status ? NULL : cli_call_json(&restore->cli, call, NULL, &status);
-    hive_json_int(json, "released", 0, INT64_MAX, &count, NULL);
+    int64_t count = cli_number(json, "released");
     cJSON_Delete(json);
     cJSON_AddNumberToObject(restore->report, "released", (double)count);
     if (!status && restore->cli.json)

@@ -154,14 +154,12 @@ static void add_absent_drones(struct cli_table *table, const struct survey_node 
 {
     const cJSON *entry;
     cJSON_ArrayForEach(entry, entries) {
-        int64_t lost_at_ms = 0;
         const char *address = json_text(entry, "address");
         const char *name = json_text(entry, "name");
         const char *hostname = json_text(entry, "hostname");
-        hive_json_int(entry, "lost_at_ms", 0, INT64_MAX, &lost_at_ms, NULL);
         cli_table_add(table, "%s", address);
         cli_table_add(table, "%s", state);
-        cli_table_add_age(table, hive_health_age_ms(&leader->health, lost_at_ms));
+        cli_table_add_age(table, hive_health_age_ms(&leader->health, cli_number(entry, "lost_at_ms")));
         cli_table_add(table, "-");
         cli_table_add(table, "%s", drone_label(name, hostname, address));
         cli_table_add(table, "%s; if for good: hive drones --forget %s", note,

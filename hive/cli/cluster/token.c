@@ -1,5 +1,6 @@
 /* hive token: how other machines join the cluster. */
 #include "api/join_commands.h"
+#include "base/json.h"
 #include "cli/cli.h"
 #include "hive/json.h"
 
@@ -8,7 +9,7 @@ const struct hive_option cli_token_options[] = {CLI_OPTIONS};
 static int run_token(struct cli *cli)
 {
     enum hive_exit exit_status;
-    const char *verb = cli->arguments.count ? cli->arguments.items[0] : "", *queen = "", *drone = "";
+    const char *verb = cli->arguments.count ? cli->arguments.items[0] : "";
     bool is_rotation = strcmp(verb, "rotate") == 0;
     if (*verb && !is_rotation)
         return cli_fail(HIVE_EXIT_USAGE, "write 'hive token' or 'hive token rotate'");
@@ -28,9 +29,7 @@ static int run_token(struct cli *cli)
         cJSON_ArrayForEach(address, cJSON_GetObjectItemCaseSensitive(json, "queens")) {
             hive_buffer_format(&queens, "%s%s", queens.size ? " " : "", cJSON_GetStringValue(address));
         }
-        hive_json_string(json, "queen", &queen, NULL);
-        hive_json_string(json, "drone", &drone, NULL);
-        join_commands_print(stdout, queens.data, queen, drone);
+        join_commands_print(stdout, queens.data, json_text(json, "queen"), json_text(json, "drone"));
         hive_buffer_finish(&queens);
         cJSON_Delete(json);
     }

@@ -86,9 +86,8 @@ struct steps {
 /* Adds the steps of one queen. */
 static void add_steps(struct steps *steps, const char *queen, const cJSON *json, int64_t round_trip_us)
 {
-    int64_t queen_us = 0;
     const cJSON *item;
-    hive_json_int(json, "now_us", 0, INT64_MAX, &queen_us, NULL);
+    int64_t queen_us = cli_number(json, "now_us");
     int64_t offset_us = hive_event_offset_us(json_text(json, "clock"), queen_us, round_trip_us);
     steps->is_estimated |= offset_us != 0;
     cJSON_ArrayForEach(item, cJSON_GetObjectItemCaseSensitive(json, "steps")) {

@@ -32,12 +32,6 @@ const struct hive_option cli_get_options[] = {
 
 static const struct cli_table_column columns[] = {{"KEY", false}, {"INDEX", true}, {"VALUE", false}};
 
-/* The index in an ETag: "12" with its quotes. */
-static double index_of(const char *etag)
-{
-    return (double)strtoull(*etag == '"' ? etag + 1 : etag, NULL, 10);
-}
-
 /* Scripts that were written for 0.3.0 find bytes that are not text in NAME_base64. */
 static void add_stored(cJSON *json, const char *name, const char *data, size_t bytes)
 {
@@ -58,7 +52,7 @@ static void print_value(const struct get *get, const struct hive_answer *answer)
         cJSON *json = cJSON_CreateObject();
         add_stored(json, "key", key, strlen(key));
         add_stored(json, "value", value, bytes);
-        cJSON_AddNumberToObject(json, "index", index_of(answer->etag));
+        cJSON_AddNumberToObject(json, "index", (double)cli_etag_index(answer));
         cli_print_json(json);
         return;
     }
@@ -229,12 +223,11 @@ static cJSON *change_key(struct cli *cli, struct hive_call call, const char *que
 /* Prints the answer to a change, which has the index of its log entry. */
 static void print_change(const struct cli *cli, cJSON *json, const char *done)
 {
-    int64_t index = 0;
     if (cli->json) {
         cli_print_json(json);
         return;
     }
-    hive_json_int(json, "index", 0, INT64_MAX, &index, NULL);
+    int64_t index = cli_number(json, "index");
     if (index)
         printf("%s at index %lld\n", done, (long long)index);
     else

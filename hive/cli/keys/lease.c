@@ -41,14 +41,12 @@ static enum hive_exit list(const struct cli *cli)
 static enum hive_exit change(const struct cli *cli, struct hive_call call)
 {
     enum hive_exit exit_status;
-    int64_t id = 0;
     call.is_keyed = true;
     cJSON *json = cli_call_json(cli, call, NULL, &exit_status);
     if (json && cli->json) {
         cli_print_json(json);
     } else if (json) {
-        hive_json_int(json, "lease", 0, INT64_MAX, &id, NULL);
-        printf("%" PRId64 "\n", id);
+        printf("%" PRId64 "\n", cli_number(json, "lease"));
         cJSON_Delete(json);
     }
     return exit_status;

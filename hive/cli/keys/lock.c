@@ -121,7 +121,7 @@ static enum hive_exit take(struct lock *lock, struct hive_error *error)
     };
     enum hive_exit exit_status = call_cluster(lock, &call, &answer, error);
     if (exit_status == HIVE_EXIT_OK) {
-        lock->fence = strtoull(answer.etag + (*answer.etag == '"'), NULL, 10);
+        lock->fence = cli_etag_index(&answer);
         lock->ends_at_ms = lock->asked_ms + lock->ttl_ms;
     }
     if (exit_status != HIVE_EXIT_UNAVAILABLE && exit_status != HIVE_EXIT_UNKNOWN)

@@ -58,9 +58,8 @@ static void add_page(struct listing *listing, const struct hive_answer *answer)
         snprintf(ticket->key, sizeof ticket->key, "%s", key);
         ticket->lease = (uint64_t)lease;
     }
-    const char *next = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(page, "next"));
     free(listing->next);
-    listing->next = next ? hive_strdup(next) : NULL;
+    listing->next = hive_strdup(cJSON_GetStringValue(hive_json_find(page, "next")));
     if (!listing->index)
         listing->index = strtoull(answer->etag + (*answer->etag == '"'), NULL, 10);
     cJSON_Delete(page);

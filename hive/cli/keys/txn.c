@@ -218,11 +218,9 @@ static int run_txn(struct txn *txn)
     if (json && txn->cli.json) {
         cli_print_json(json);
     } else if (json) {
-        int64_t index = 0;
         const cJSON *result;
-        hive_json_int(json, "index", 0, INT64_MAX, &index, NULL);
         cJSON_ArrayForEach(result, cJSON_GetObjectItemCaseSensitive(json, "results")) {
-            print_result(result, index);
+            print_result(result, cli_number(json, "index"));
         }
         cJSON_Delete(json);
     }

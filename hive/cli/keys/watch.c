@@ -81,10 +81,8 @@ static bool is_change(const char *name)
 static void print_line(const char *type, const cJSON *json)
 {
     struct hive_buffer key = {0}, value = {0}, line = {0};
-    int64_t index = 0;
-    hive_json_int(json, "index", 0, INT64_MAX, &index, NULL);
     hive_json_bytes(json, "key", &key, NULL);
-    hive_buffer_format(&line, "%lld\t%s\t", (long long)index, type);
+    hive_buffer_format(&line, "%lld\t%s\t", (long long)cli_number(json, "index"), type);
     hive_terminal_escape(&line, key.data, key.size);
     if (hive_json_bytes(json, "value", &value, NULL) == 0) {
         hive_buffer_append(&line, "\t", 1);
@@ -146,8 +144,7 @@ static int wait_for_command(struct watch *watch, struct child *child)
 static void run_command(struct watch *watch, const char *type, const cJSON *json)
 {
     struct hive_buffer key = {0}, value = {0};
-    int64_t index = 0;
-    hive_json_int(json, "index", 0, INT64_MAX, &index, NULL);
+    int64_t index = cli_number(json, "index");
     hive_json_bytes(json, "key", &key, NULL);
     hive_json_bytes(json, "value", &value, NULL);
     char *number = hive_format("%lld", (long long)index),
@@ -266,7 +263,6 @@ static bool take_event(const struct event_stream_event *event, void *context)
 {
     struct watch *watch = context;
     struct hive_error error = {{0}};
-    int64_t index = 0;
     cJSON *json = hive_json_parse_object(event->data, event->bytes, &error);
     if (!json) {
         fail(watch, cli_fail(HIVE_EXIT_FAILED, "%s sent something that is not a Hive event: %s",
@@ -274,7 +270,7 @@ static bool take_event(const struct event_stream_event *event, void *context)
         return false;
     }
     keep_place(watch, event->name, is_line(event->name));
-    hive_json_int(json, "index", 0, INT64_MAX, &index, NULL);
+    int64_t index = cli_number(json, "index");
     if (is_wanted(watch, json))
         cJSON_AddItemToObject(watch->events, event->name, json);
     else

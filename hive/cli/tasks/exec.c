@@ -2,6 +2,7 @@
 #include <inttypes.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cli/tasks/exec_session.h"
 #include "cli/tasks/task.h"
 #include "client/health.h"
@@ -80,7 +81,6 @@ static int run_in(const struct exec *exec, const cJSON *json, const cJSON *argv)
 {
     struct hive_task task = hive_task_of(json);
     char key[HIVE_TOKEN_BYTES] = "";
-    const char *cluster = "";
     if (!hive_json_has(json, "exec") && !hive_json_has(json, "container"))
         return (int)cli_fail(CLI_NO_RESULT, "this needs the cluster's token: set HIVE_TOKEN");
     if (*exec->cli.target.token)
@@ -90,9 +90,8 @@ static int run_in(const struct exec *exec, const cJSON *json, const cJSON *argv)
         return (int)cli_fail(CLI_NO_RESULT,
                              "%s runs on %s, whose release has no 'hive exec': upgrade that drone", task.id,
                              cli_task_drone(&task));
-    hive_json_string(json, "cluster", &cluster, NULL);
     char *url = hive_format("http://%s/tasks/%s/commands/%016" PRIx64 "?attempt=%d&cluster=%s", task.drone,
-                            task.id, hive_random_below(UINT64_MAX), task.attempt, cluster);
+                            task.id, hive_random_below(UINT64_MAX), task.attempt, json_text(json, "cluster"));
     char *label = hive_format("%s on %s", task.id, cli_task_drone(&task));
     char line[DRONE_PASS_LINE_BYTES];
     const char *const headers[] = {drone_pass_line(exec->cli.target.token, task.drone, line), NULL};

@@ -4,6 +4,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "base/json.h"
 #include "cli/applications/application.h"
 #include "cli/tasks/program.h"
 #include "cli/tasks/projects.h"
@@ -122,8 +123,7 @@ static const char *check_pipe(const struct run *run, const cJSON *json, const cJ
 static char *add_pipe(const struct run *run, char *body)
 {
     cJSON *json = hive_json_parse_object(body, strlen(body), NULL);
-    cJSON *program =
-        cJSON_GetObjectItemCaseSensitive(json, hive_json_has(json, "exec") ? "exec" : "container");
+    cJSON *program = cli_projects_program_of(json);
     const char *wrong = check_pipe(run, json, program);
     free(body);
     if (wrong) {
@@ -139,10 +139,9 @@ static char *add_pipe(const struct run *run, char *body)
 static void report_inheritance(const struct cli *cli, const char *body)
 {
     enum hive_exit ignored;
-    const char *application = "";
     cJSON *request = hive_json_parse_object(body, strlen(body), NULL);
     const cJSON *program = application_program(request);
-    hive_json_string(hive_json_find(program, "env"), APPLICATION_VARIABLE, &application, NULL);
+    const char *application = json_text(hive_json_find(program, "env"), APPLICATION_VARIABLE);
     if (hive_json_has(program, "data") && !*application) {
         cJSON *data = application_list_data(cli, application, &ignored);
         application_report_inheritance(application, request, hive_json_find(data, "directories"));
@@ -178,10 +177,8 @@ int cli_run(const struct hive_command *command, int argc, char **argv)
         report_inheritance(&run.cli, body);
         body = cli_program_seal(&run.cli, body);
         cJSON *answer = cli_call_json(&run.cli, cli_post("/submit_task", body), NULL, &result);
-        const char *text = "";
         if (answer && run.wait) {
-            hive_json_string(answer, "id", &text, NULL);
-            snprintf(id, sizeof id, "%s", text);
+            snprintf(id, sizeof id, "%s", json_text(answer, "id"));
             cJSON_Delete(answer);
         } else if (answer) {
             result = cli_task_print_id(&run.cli, false, answer, id);

@@ -254,12 +254,10 @@ static enum hive_exit find_and_show_task(const struct tasks *tasks)
 static enum hive_exit release(const struct cli *cli, const char *id, int64_t *released)
 {
     char *path = cli_path("/tasks/", id, "/release");
-    int64_t count = 0;
     enum hive_exit exit_status;
     cJSON *json = cli_call_json(cli, (struct hive_call){.method = "POST", .path = path, .is_keyed = true},
                                 NULL, &exit_status);
-    hive_json_int(json, "released", 0, INT64_MAX, &count, NULL);
-    *released += count;
+    *released += cli_number(json, "released");
     const char *drone;
     if (hive_json_string(json, "awaited_drone", &drone, NULL) == 0)
         cli_fail(HIVE_EXIT_OK,
