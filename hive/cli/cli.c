@@ -340,6 +340,21 @@ cJSON *cli_get_json(const struct cli *cli, const char *path, enum hive_exit *exi
                          exit_status);
 }
 
+cJSON *cli_ask_queen(const struct cli *cli, const char *address, const char *path, int64_t timeout_ms)
+{
+    char addresses[1][HIVE_ADDRESS_BYTES];
+    snprintf(addresses[0], sizeof addresses[0], "%s", address);
+    struct hive_target target = {.addresses = addresses, .count = 1};
+    memcpy(target.token, cli->target.token, sizeof target.token);
+    struct hive_call call = {.method = "GET", .path = path, .timeout_ms = timeout_ms, .is_idempotent = true};
+    struct hive_answer answer;
+    cJSON *json = NULL;
+    if (hive_call(&target, &call, &answer, NULL) == HIVE_EXIT_OK)
+        json = hive_json_parse_object(answer.body.data, answer.body.size, NULL);
+    hive_answer_finish(&answer);
+    return json;
+}
+
 int cli_read_input(const char *path, size_t max_bytes, struct hive_buffer *content, struct hive_error *error)
 {
     if (strcmp(path, "-") == 0 && isatty(STDIN_FILENO))
@@ -432,6 +447,14 @@ void cli_print_json(cJSON *json)
     puts(line.data);
     hive_buffer_finish(&line);
     free(text);
+}
+
+void cli_print_json_if(bool is_printed, cJSON *json)
+{
+    if (is_printed && json)
+        cli_print_json(json);
+    else
+        cJSON_Delete(json);
 }
 
 void cli_add_bytes(cJSON *object, const char *name, const void *data, size_t bytes)

@@ -133,6 +133,15 @@ static inline struct hive_call cli_post(const char *path, const char *body)
                               .is_keyed = true};
 }
 
+/* Returns a POST with a JSON body, but without an Idempotency-Key. */
+static inline struct hive_call cli_post_without_key(const char *path, const char *body, bool is_idempotent)
+{
+    struct hive_call call = cli_post(path, body);
+    call.is_keyed = false;
+    call.is_idempotent = is_idempotent;
+    return call;
+}
+
 /* hive_call() to the cluster; errors are printed. The caller releases the answer in every case. */
 enum hive_exit cli_call(const struct cli *cli, struct hive_call call, struct hive_answer *answer);
 
@@ -141,6 +150,9 @@ enum hive_exit cli_call(const struct cli *cli, struct hive_call call, struct hiv
 cJSON *cli_call_json(const struct cli *cli, struct hive_call call, int *http_status,
                      enum hive_exit *exit_status);
 cJSON *cli_get_json(const struct cli *cli, const char *path, enum hive_exit *exit_status);
+
+/* Requests a JSON object from the queen at `address`, and prints no error. Returns the object, which the caller deletes, or NULL. */
+cJSON *cli_ask_queen(const struct cli *cli, const char *address, const char *path, int64_t timeout_ms);
 
 /* Requests the health of one node, without its drones. Without an answer, everything in it is 0. The caller
  * finishes `health`. */
@@ -210,6 +222,9 @@ int cli_end_by_signal(int descriptor, int exit_status);
 
 /* Prints the document on one line and deletes it. */
 void cli_print_json(cJSON *json);
+
+/* Prints the document on one line if `is_printed` is set and `json` is not NULL. Deletes the document in any case. */
+void cli_print_json_if(bool is_printed, cJSON *json);
 
 /* Prints a table with a row for each of the `entries`, which are part of `json`. `what` names them in
  * errors. */

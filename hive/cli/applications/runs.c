@@ -88,9 +88,7 @@ enum hive_exit run_report(struct apply_run *run, const struct cli *cli, enum run
     if (phase == RUN_CHANGING && !hive_json_has(run->report, "changed"))
         cJSON_AddTrueToObject(run->report, "changed");
     char *body = cJSON_PrintUnformatted(run->report);
-    struct hive_call call = cli_post("/applies", body);
-    call.is_keyed = false;
-    call.is_idempotent = true;
+    struct hive_call call = cli_post_without_key("/applies", body, true);
     int64_t sent_ms = hive_clock_monotonic_ms();
     cJSON *answer = cli_call_json(&reporter, call, NULL, &result);
     cJSON_free(body);

@@ -70,13 +70,7 @@ static enum hive_exit make_directory(const char *path)
 
 static cJSON *post(const struct cli *cli, const char *path, const char *body, enum hive_exit *status)
 {
-    const struct hive_call call = {.method = "POST",
-                                   .path = path,
-                                   .content_type = "application/json",
-                                   .body = body,
-                                   .body_bytes = strlen(body),
-                                   .is_idempotent = true};
-    return cli_call_json(cli, call, NULL, status);
+    return cli_call_json(cli, cli_post_without_key(path, body, true), NULL, status);
 }
 
 /* Requests a certificate as a joining queen does, and returns the answer, which has the authority's key and

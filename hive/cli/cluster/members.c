@@ -79,30 +79,21 @@ static cJSON *get_members(const struct cli *cli, bool may_seek, enum hive_exit *
 {
     cJSON *json = cli_get_json(cli, "/members", exit_status);
     const char *leader = NULL;
-    char addresses[1][HIVE_ADDRESS_BYTES];
+    char address[HIVE_ADDRESS_BYTES];
     if (!json)
         return NULL;
     hive_json_string(json, "leader", &leader, NULL);
     if (leader && (strcmp(leader, json_text(json, "address")) == 0 || strlen(leader) >= HIVE_ADDRESS_BYTES))
         return json;
     if (leader)
-        snprintf(addresses[0], sizeof addresses[0], "%s", leader);
-    else if (!may_seek || !seek_leader(cli, addresses[0]))
+        snprintf(address, sizeof address, "%s", leader);
+    else if (!may_seek || !seek_leader(cli, address))
         return json;
-    struct hive_target target = {.addresses = addresses, .count = 1};
-    memcpy(target.token, cli->target.token, sizeof target.token);
-    struct hive_answer answer;
-    struct hive_call call = {
-        .method = "GET", .path = "/members", .timeout_ms = ONE_QUEEN_MS, .is_idempotent = true};
-    if (hive_call(&target, &call, &answer, NULL) == HIVE_EXIT_OK) {
-        cJSON *better = hive_json_parse_object(answer.body.data, answer.body.size, NULL);
-        if (better) {
-            cJSON_Delete(json);
-            json = better;
-        }
-    }
-    hive_answer_finish(&answer);
-    return json;
+    cJSON *better = cli_ask_queen(cli, address, "/members", ONE_QUEEN_MS);
+    if (!better)
+        return json;
+    cJSON_Delete(json);
+    return better;
 }
 
 static int add_row(struct cli_table *table, const cJSON *json, const cJSON *entry, struct hive_error *error)
@@ -148,10 +139,7 @@ static enum hive_exit list(const struct members *members)
         exit_status = cli_fail(
             HIVE_EXIT_UNAVAILABLE,
             "%s has not joined a group yet: its log and 'hive status' show what it is waiting for", address);
-    if (json && members->cli.json)
-        cli_print_json(json);
-    else
-        cJSON_Delete(json);
+    cli_print_json_if(members->cli.json, json);
     return exit_status;
 }
 
@@ -407,11 +395,7 @@ static enum hive_exit add(const struct members *members, const char *address)
     hive_buffer_format(&body, "{\"id\":\"%" PRIu64 "\",\"address\":", queen->id);
     hive_json_append_string(&body, queen->address, strlen(queen->address));
     hive_buffer_format(&body, ",\"kind\":\"%s\"}", kind);
-    struct hive_call call = {.method = "POST",
-                             .path = "/members",
-                             .content_type = "application/json",
-                             .body = body.data,
-                             .body_bytes = body.size};
+    struct hive_call call = cli_post_without_key("/members", body.data, false);
     cJSON *json = cli_call_json(&members->cli, call, NULL, &exit_status);
     if (!json)
         goto out;

@@ -14,12 +14,7 @@ static int run_token(struct cli *cli)
     if (*verb && !is_rotation)
         return cli_fail(HIVE_EXIT_USAGE, "write 'hive token' or 'hive token rotate'");
     const char *body = is_rotation ? "{\"replace\":true}" : "{}";
-    struct hive_call call = {.method = "POST",
-                             .path = "/join_tokens",
-                             .content_type = "application/json",
-                             .body = body,
-                             .body_bytes = strlen(body),
-                             .is_idempotent = !is_rotation};
+    struct hive_call call = cli_post_without_key("/join_tokens", body, !is_rotation);
     cJSON *json = cli_call_json(cli, call, NULL, &exit_status);
     if (json && cli->json) {
         cli_print_json(json);

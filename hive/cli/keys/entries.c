@@ -104,23 +104,13 @@ static void add_steps(struct steps *steps, const char *queen, const cJSON *json,
 
 static void ask_queen(struct cli *cli, const char *address, const char *path, struct steps *steps)
 {
-    char addresses[1][HIVE_ADDRESS_BYTES];
-    snprintf(addresses[0], sizeof addresses[0], "%s", address);
-    struct hive_target target = {.addresses = addresses, .count = 1};
-    memcpy(target.token, cli->target.token, sizeof target.token);
-    struct hive_call call = {
-        .method = "GET", .path = path, .timeout_ms = ONE_QUEEN_MS, .is_idempotent = true};
-    struct hive_answer answer;
     int64_t start_us = hive_clock_monotonic_us();
-    cJSON *json = hive_call(&target, &call, &answer, NULL) == HIVE_EXIT_OK
-                      ? hive_json_parse_object(answer.body.data, answer.body.size, NULL)
-                      : NULL;
+    cJSON *json = cli_ask_queen(cli, address, path, ONE_QUEEN_MS);
     if (json)
         add_steps(steps, address, json, hive_clock_monotonic_us() - start_us);
     else
         steps->silent++;
     cJSON_Delete(json);
-    hive_answer_finish(&answer);
 }
 
 static int compare_steps(const void *a, const void *b)

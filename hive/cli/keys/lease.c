@@ -58,11 +58,7 @@ static enum hive_exit grant(const struct cli *cli, const char *time)
     if (hive_parse_duration(time, &ttl_ms))
         return cli_fail(HIVE_EXIT_USAGE, "'%s' is not a duration such as 10s, 500ms or 2m", time);
     char *body = hive_format("{\"ttl_s\":%.3f}", (double)ttl_ms / 1000);
-    enum hive_exit exit_status = change(cli, (struct hive_call){.method = "POST",
-                                                                .path = "/leases",
-                                                                .content_type = "application/json",
-                                                                .body = body,
-                                                                .body_bytes = strlen(body)});
+    enum hive_exit exit_status = change(cli, cli_post("/leases", body));
     free(body);
     return exit_status;
 }

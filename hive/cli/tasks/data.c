@@ -149,12 +149,7 @@ static int adopt(const struct cli *cli)
     cJSON_AddStringToObject(request, "directory", directory);
     char *body = hive_json_print_and_delete(request),
          *path = cli_path("/data/", cli->arguments.items[1], "/adopt");
-    struct hive_call call = {.method = "POST",
-                             .path = path,
-                             .content_type = "application/json",
-                             .body = body,
-                             .body_bytes = strlen(body)};
-    cJSON *json = cli_call_json(cli, call, NULL, &exit_status);
+    cJSON *json = cli_call_json(cli, cli_post_without_key(path, body, false), NULL, &exit_status);
     free(path);
     free(body);
     free(directory);

@@ -88,10 +88,7 @@ static int wait_for_program(const struct run *run, const char *id, bool may_warn
         fflush(stdout);
         return (int)cli_wait_for_goal((struct cli_wait){.cli = &run->cli, .goal = CLI_GOAL_UP}, id);
     }
-    if (run->cli.json)
-        cli_print_json(json);
-    else
-        cJSON_Delete(json);
+    cli_print_json_if(run->cli.json, json);
     return exit_status;
 }
 

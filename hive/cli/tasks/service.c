@@ -22,10 +22,7 @@ static int change_service(const struct cli *cli, const char *id, const char *cha
     cJSON *json = cli_call_json(cli, cli_post(path, body), &http_status, result);
     if (revision)
         *revision = hive_task_of(json).revision;
-    if (json && cli->json && is_printed)
-        cli_print_json(json);
-    else
-        cJSON_Delete(json);
+    cli_print_json_if(cli->json && is_printed, json);
     free(path);
     return http_status;
 }

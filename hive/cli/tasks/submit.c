@@ -55,10 +55,7 @@ static enum hive_exit wait_for_result(const struct submit *submit, const char *i
     enum hive_exit exit_status = cli_task_await_end(&submit->cli, id, &json);
     bool is_known = exit_status == HIVE_EXIT_OK || exit_status == HIVE_EXIT_PENDING ||
                     (exit_status == HIVE_EXIT_FAILED && json);
-    if (json && submit->cli.json)
-        cli_print_json(json);
-    else
-        cJSON_Delete(json);
+    cli_print_json_if(submit->cli.json, json);
     if (is_known)
         return exit_status;
     return cli_fail(HIVE_EXIT_PENDING,

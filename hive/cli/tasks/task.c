@@ -276,10 +276,7 @@ enum hive_exit cli_task_print_id(const struct cli *cli, bool is_waiting, cJSON *
             puts(id);
         fflush(stdout); /* programs that read the id need not wait for the task */
     }
-    if (cli->json && !is_waiting)
-        cli_print_json(json);
-    else
-        cJSON_Delete(json);
+    cli_print_json_if(cli->json && !is_waiting, json);
     return exit_status;
 }
 

@@ -271,10 +271,8 @@ enum hive_exit cli_wait_for_goal(struct cli_wait wait, const char *id)
         }
         if (*task.id)
             snprintf(name, sizeof name, "%s", cli_task_name(&task));
-        if (is_over && result == HIVE_EXIT_OK && cli->json && wait.goal != CLI_GOAL_ENDED)
-            cli_print_json(json);
-        else
-            cJSON_Delete(json);
+        cli_print_json_if(is_over && result == HIVE_EXIT_OK && cli->json && wait.goal != CLI_GOAL_ENDED,
+                          json);
         /* The change was made, so no exit status may suggest that it was not. */
         if (is_over && result != HIVE_EXIT_UNAVAILABLE)
             break;
