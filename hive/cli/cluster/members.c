@@ -296,11 +296,11 @@ static bool is_foreign(const struct members_answer *queen, const char *address,
 static enum hive_exit check_group(const struct members *members, const char *address,
                                   const struct members_answer *queen)
 {
-    struct members_answer *group = hive_malloc(sizeof *group);
-    enum hive_exit exit_status = HIVE_EXIT_OK;
-    struct hive_error error = {{0}};
     if (queen->standing == RAFT_STATUS_NONE)
-        goto out;
+        return HIVE_EXIT_OK;
+    struct members_answer *group = hive_malloc(sizeof *group);
+    enum hive_exit exit_status;
+    struct hive_error error = {{0}};
     cJSON *json = get_members(&members->cli, true, &exit_status);
     char *text = json ? hive_json_print_and_delete(json) : NULL;
     if (text && members_parse(text, strlen(text), group, &error))
@@ -315,7 +315,6 @@ static enum hive_exit check_group(const struct members *members, const char *add
                                "this queen, empty its data directory and start it with --standby",
                                queen->address, queen->standing == RAFT_STATUS_REMOVED ? "was" : "is");
     free(text);
-out:
     free(group);
     return exit_status;
 }
@@ -437,8 +436,13 @@ static const char *resolve_name(const struct cli *cli, const char *word, char ad
     return word;
 }
 
-static enum hive_exit run(const struct members *members)
+static enum hive_exit run_members(struct members *members)
 {
+    members->deadline_ms =
+        members->cli.timeout_ms ? hive_clock_monotonic_ms() + members->cli.timeout_ms : INT64_MAX;
+    if (!members->cli.timeout_ms)
+        members->cli.timeout_ms = CLI_TIMEOUT_MS;
+
     const struct hive_strings *arguments = &members->cli.arguments;
     const char *name = arguments->count ? arguments->items[0] : NULL;
     bool is_add = name && strcmp(name, "add") == 0;
@@ -464,15 +468,6 @@ static enum hive_exit run(const struct members *members)
     return cli_fail(
         HIVE_EXIT_USAGE,
         "unknown action '%s': use add, init, promote, remove or transfer, or none to list the members", name);
-}
-
-static int run_members(struct members *members)
-{
-    members->deadline_ms =
-        members->cli.timeout_ms ? hive_clock_monotonic_ms() + members->cli.timeout_ms : INT64_MAX;
-    if (!members->cli.timeout_ms)
-        members->cli.timeout_ms = CLI_TIMEOUT_MS;
-    return run(members);
 }
 
 CLI_DEFINE(members, struct members, run_members, .cli.check_with = "hive members");

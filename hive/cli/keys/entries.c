@@ -158,19 +158,25 @@ static void print_steps(const struct cli *cli, const struct steps *steps)
     cli_table_finish(&table);
 }
 
-static enum hive_exit trace(struct cli *cli, const char *path)
+static enum hive_exit run_trace(struct cli *cli)
 {
+    const char *index = cli->arguments.items[0];
+    if (!*index || index[strspn(index, "0123456789")])
+        return cli_fail(HIVE_EXIT_USAGE, "INDEX must be the number of a log entry, as 'hive put' prints it");
+
     enum hive_exit exit_status;
     struct steps steps = {0};
     cJSON *json = cli_get_json(cli, "/members", &exit_status);
     if (!json)
         return exit_status;
+    char *path = hive_format("/entries/%s/trace", index);
     const cJSON *member, *group = cJSON_GetObjectItemCaseSensitive(json, "configuration");
     cJSON_ArrayForEach(member, cJSON_GetObjectItemCaseSensitive(group, "members")) {
         const char *address = NULL;
         if (hive_json_string(member, "address", &address, NULL) == 0 && strlen(address) < HIVE_ADDRESS_BYTES)
             ask_queen(cli, address, path, &steps);
     }
+    free(path);
     cJSON_Delete(json);
     if (steps.count == 0) {
         exit_status = cli_fail(HIVE_EXIT_NOT_FOUND,
@@ -183,17 +189,6 @@ static enum hive_exit trace(struct cli *cli, const char *path)
                           : HIVE_EXIT_OK;
     }
     free(steps.items);
-    return exit_status;
-}
-
-static int run_trace(struct cli *cli)
-{
-    const char *index = cli->arguments.items[0];
-    if (!*index || index[strspn(index, "0123456789")])
-        return cli_fail(HIVE_EXIT_USAGE, "INDEX must be the number of a log entry, as 'hive put' prints it");
-    char *path = hive_format("/entries/%s/trace", index);
-    int exit_status = trace(cli, path);
-    free(path);
     return exit_status;
 }
 

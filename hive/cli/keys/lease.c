@@ -63,25 +63,23 @@ static enum hive_exit grant(const struct cli *cli, const char *time)
     return exit_status;
 }
 
-static int run_lease(struct cli *cli)
+static enum hive_exit run_lease(struct cli *cli)
 {
-    int exit_status;
     const char *verb = cli->arguments.count > 0 ? cli->arguments.items[0] : "",
                *word = cli->arguments.count > 1 ? cli->arguments.items[1] : NULL;
-    if (!*verb) {
-        exit_status = list(cli);
-    } else if (strcmp(verb, "grant") == 0 && word) {
-        exit_status = grant(cli, word);
-    } else if ((strcmp(verb, "renew") == 0 || strcmp(verb, "revoke") == 0) && word) {
-        bool is_renewal = verb[2] == 'n';
-        char *path = cli_path("/leases/", word, is_renewal ? "/renew" : "");
-        exit_status = change(cli, (struct hive_call){.method = is_renewal ? "POST" : "DELETE", .path = path});
-        free(path);
-    } else {
-        exit_status = cli_fail(
-            HIVE_EXIT_USAGE, "write 'hive lease' for a list, 'hive lease grant TIME', 'hive lease renew ID' "
-                             "or 'hive lease revoke ID'");
-    }
+    if (!*verb)
+        return list(cli);
+    if (strcmp(verb, "grant") == 0 && word)
+        return grant(cli, word);
+    bool is_renewal = strcmp(verb, "renew") == 0;
+    if (!word || (!is_renewal && strcmp(verb, "revoke") != 0))
+        return cli_fail(HIVE_EXIT_USAGE,
+                        "write 'hive lease' for a list, 'hive lease grant TIME', 'hive lease renew ID' "
+                        "or 'hive lease revoke ID'");
+    char *path = cli_path("/leases/", word, is_renewal ? "/renew" : "");
+    struct hive_call call = {.method = is_renewal ? "POST" : "DELETE", .path = path};
+    enum hive_exit exit_status = change(cli, call);
+    free(path);
     return exit_status;
 }
 

@@ -141,10 +141,9 @@ static char *read_words(struct txn *txn)
     return NULL;
 }
 
-static char *read_document(struct txn *txn, enum hive_exit *exit_status)
+static char *read_document(struct txn *txn)
 {
     cJSON *json = NULL;
-    *exit_status = HIVE_EXIT_USAGE;
     if (txn->ttl_ms && txn->lease)
         cli_fail(HIVE_EXIT_USAGE, "--ttl and --lease cannot be combined");
     else if (!txn->file && txn->cli.arguments.count > 0)
@@ -208,8 +207,8 @@ static enum hive_exit check_condition(const cJSON *json)
 
 static int run_txn(struct txn *txn)
 {
-    enum hive_exit exit_status;
-    char *body = read_document(txn, &exit_status);
+    enum hive_exit exit_status = HIVE_EXIT_USAGE;
+    char *body = read_document(txn);
     cJSON *json = body ? cli_call_json(&txn->cli, cli_post("/txn", body), NULL, &exit_status) : NULL;
     if (json)
         exit_status = check_condition(json);

@@ -219,9 +219,11 @@ static const struct action {
     {0},
 };
 
-static int act(const struct data_verb *verb)
+static int run_data(const struct data_verb *verb)
 {
     const struct hive_strings *words = &verb->cli.arguments;
+    if (!words->count)
+        return (int)list(&verb->cli);
     const struct action *action = actions;
     while (action->name && strcmp(action->name, words->items[0]) != 0)
         action++;
@@ -236,11 +238,6 @@ static int act(const struct data_verb *verb)
     if (verb->cli.key && action->run != give_up)
         return cli_fail(HIVE_EXIT_USAGE, "--idempotency-key is only for delete and abandon");
     return action->run(&verb->cli);
-}
-
-static int run_data(struct data_verb *verb)
-{
-    return verb->cli.arguments.count ? act(verb) : (int)list(&verb->cli);
 }
 
 CLI_DEFINE(data, struct data_verb, run_data,

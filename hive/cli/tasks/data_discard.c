@@ -59,11 +59,6 @@ static enum hive_exit find(const struct cli *cli, struct search *search)
                     search->name);
 }
 
-static bool is_in(const struct data_record *record, const char *condition)
-{
-    return strcmp(record->condition, condition) == 0;
-}
-
 /* Fails if the copy must not be discarded: while its data is on hold or, without --force, if the copy may
  * have files that the current one lacks. */
 static enum hive_exit check(struct data_hold *hold, const struct search *search, bool is_forced)
@@ -77,8 +72,9 @@ static enum hive_exit check(struct data_hold *hold, const struct search *search,
         hive_error_set(&hold->error, -EBUSY, "%s is being moved or saved: try again after that", copy->name);
         return HIVE_EXIT_CONFLICT;
     }
-    bool is_superseded = (is_in(copy, "outdated") || is_in(copy, "torn")) && is_in(&hold->record, "current");
-    if (is_forced || is_superseded || is_in(copy, "abandoned"))
+    bool is_superseded = (data_record_is(copy, "outdated") || data_record_is(copy, "torn")) &&
+                         data_record_is(&hold->record, "current");
+    if (is_forced || is_superseded || data_record_is(copy, "abandoned"))
         return HIVE_EXIT_OK;
     if (*search->advice)
         cli_fail(HIVE_EXIT_OK, "%s", search->advice);

@@ -40,6 +40,11 @@ const struct hive_json_field data_record_fields[] = {
     {0},
 };
 
+bool data_record_is(const struct data_record *record, const char *condition)
+{
+    return strcmp(record->condition, condition) == 0;
+}
+
 enum hive_exit data_hold_status(int result)
 {
     if (result == -EHOSTUNREACH)
@@ -85,25 +90,21 @@ enum hive_exit data_hold_look_up(struct data_hold *hold)
     return request(hold, "", NULL, &hold->record, &hold->error);
 }
 
-static bool is_in(const struct data_hold *hold, const char *condition)
-{
-    return strcmp(hold->record.condition, condition) == 0;
-}
-
 static enum hive_exit await_condition(struct data_hold *hold, bool must_be_marked)
 {
     int64_t end_ms = hive_clock_monotonic_ms() + hold->cli->timeout_ms;
     const char *drone = "";
     do {
         enum hive_exit status = data_hold_look_up(hold);
-        if (status || is_in(hold, "current") || (!must_be_marked && is_in(hold, "unmarked")))
+        if (status || data_record_is(&hold->record, "current") ||
+            (!must_be_marked && data_record_is(&hold->record, "unmarked")))
             return status;
         drone = data_site_label(&hold->record.site);
         cli_progress(hold->cli, "waiting for %s", drone);
         if (pause_briefly(hold))
             return HIVE_EXIT_FAILED;
     } while (hive_clock_monotonic_ms() < end_ms && !(hold->target && hold->record.is_stranded));
-    if (is_in(hold, "unknown")) {
+    if (data_record_is(&hold->record, "unknown")) {
         hive_error_set(&hold->error, -EIO,
                        "%s is on %s, which is away or must be upgraded. Start that drone; if it is gone for "
                        "good, 'hive data restore' puts a backup on another one",

@@ -25,6 +25,9 @@ struct data_record {
 };
 extern const struct hive_json_field data_record_fields[];
 
+/* Returns true if the copy in `record` has this condition, such as "current". */
+bool data_record_is(const struct data_record *record, const char *condition);
+
 struct data_hold {
     const struct cli *cli;
     int signals;

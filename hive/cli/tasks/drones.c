@@ -180,16 +180,13 @@ static enum hive_exit forget(struct cli *cli, const char *word)
     return exit_status;
 }
 
-static enum hive_exit list(struct cli *cli)
+static enum hive_exit run_drones(struct drones *drones)
 {
+    if (drones->forget)
+        return forget(&drones->cli, drones->forget);
     enum hive_exit exit_status;
-    cJSON *json = get_drones(cli, &exit_status);
-    return json ? cli_print(cli, json, print_drone_list) : exit_status;
-}
-
-static int run_drones(struct drones *drones)
-{
-    return (int)(drones->forget ? forget(&drones->cli, drones->forget) : list(&drones->cli));
+    cJSON *json = get_drones(&drones->cli, &exit_status);
+    return json ? cli_print(&drones->cli, json, print_drone_list) : exit_status;
 }
 
 CLI_DEFINE(drones, struct drones, run_drones, .cli.timeout_ms = CLI_TIMEOUT_MS);
@@ -398,6 +395,9 @@ static enum hive_exit drain_all(struct drones *drones)
     if ((drones->wait || drones->force) && drones->undo)
         return cli_fail(HIVE_EXIT_USAGE, "--%s and --undo cannot be combined",
                         drones->wait ? "wait" : "force");
+    drones->has_timeout = drones->cli.timeout_ms > 0;
+    if (!drones->has_timeout)
+        drones->cli.timeout_ms = CLI_TIMEOUT_MS;
     enum hive_exit exit_status = HIVE_EXIT_OK;
     int64_t deadline_ms = hive_clock_monotonic_ms() + drones->cli.timeout_ms;
     struct drone_row *rows = hive_calloc(count, sizeof *rows);
@@ -415,12 +415,4 @@ static enum hive_exit drain_all(struct drones *drones)
     return exit_status;
 }
 
-static int run_drain(struct drones *drones)
-{
-    drones->has_timeout = drones->cli.timeout_ms > 0;
-    if (!drones->has_timeout)
-        drones->cli.timeout_ms = CLI_TIMEOUT_MS;
-    return (int)drain_all(drones);
-}
-
-CLI_DEFINE(drain, struct drones, run_drain, .cli.check_with = "hive drones");
+CLI_DEFINE(drain, struct drones, drain_all, .cli.check_with = "hive drones");

@@ -23,17 +23,12 @@ const struct hive_option cli_submit_options[] = {
     CLI_OPTIONS,
 };
 
-static void join(const struct hive_strings *words, struct hive_buffer *text)
-{
-    for (size_t i = 0; i < words->count; i++)
-        hive_buffer_format(text, "%s%s", i ? " " : "", words->items[i]);
-}
-
 /* Writes the request's body. Returns false with a message if the task is not UTF-8. */
 static bool build_body(const struct submit *submit, struct hive_buffer *body)
 {
     struct hive_buffer text = {0};
-    join(&submit->cli.arguments, &text);
+    for (size_t i = 0; i < submit->cli.arguments.count; i++)
+        hive_buffer_format(&text, "%s%s", i ? " " : "", submit->cli.arguments.items[i]);
     bool is_text = hive_is_utf8(text.data, text.size) &&
                    (!submit->name || hive_is_utf8(submit->name, strlen(submit->name)));
     hive_buffer_append_text(body, "{\"text\":");

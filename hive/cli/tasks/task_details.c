@@ -169,46 +169,42 @@ static enum hive_exit print_task(const cJSON *json)
 {
     struct hive_task task;
     struct hive_error error = {{0}};
-    int result = hive_task_read(json, &task, &error);
-    if (!result) {
-        bool needs_drone = !task.is_service && !task.is_schedule;
-        char attempt[16];
-        snprintf(attempt, sizeof attempt, "%d", task.attempt);
-        print_line("id", task.id);
-        print_line("name", hive_task_label(&task));
-        print_line("state", cli_task_state(&task));
-        print_line(*task.restart ? "command" : "text", task.text);
-        if (needs_drone) {
-            print_line("drone", cli_task_drone(&task));
-            print_line("attempt", attempt);
-        }
-        print_line("detail", *task.waiting_for ? task.waiting_for : task.detail);
-        if (strcmp(task.state, "held") == 0)
-            printf("%-10s 'hive tasks release %s' starts it\n", "next", task.id);
-        if (task.is_service)
-            printf("%-10s %d\n", "replicas", task.replicas);
-        if (task.outdated)
-            printf("%-10s %d\n", "outdated", task.outdated);
-        print_progress(&task);
-        print_schedule(&task, cli_now_ms(json));
-        print_ports(task.ports);
-        print_usage(&task);
-        if (*task.restart && needs_drone) {
-            char result_text[64];
-            format_exit(task.exit_code, task.signal, result_text);
-            print_line("result", result_text);
-            print_restart(&task, cli_now_ms(json));
-        }
-        print_time("submitted", task.submitted_at_ms, cli_now_ms(json));
-        if (needs_drone)
-            print_time("assigned", task.assigned_at_ms, cli_now_ms(json));
-        if (*task.restart && needs_drone)
-            print_time("started", task.started_at_ms, cli_now_ms(json));
-        print_time("finished", task.finished_at_ms, cli_now_ms(json));
+    if (hive_task_read(json, &task, &error))
+        return cli_fail(HIVE_EXIT_FAILED, "the answer is not a valid task: %s", error.message);
+
+    bool needs_drone = !task.is_service && !task.is_schedule;
+    print_line("id", task.id);
+    print_line("name", hive_task_label(&task));
+    print_line("state", cli_task_state(&task));
+    print_line(*task.restart ? "command" : "text", task.text);
+    if (needs_drone) {
+        print_line("drone", cli_task_drone(&task));
+        printf("%-10s %d\n", "attempt", task.attempt);
     }
-    return result            ? cli_fail(HIVE_EXIT_FAILED, "the answer is not a valid task: %s", error.message)
-           : task.is_service ? print_revisions(json)
-                             : print_events(json);
+    print_line("detail", *task.waiting_for ? task.waiting_for : task.detail);
+    if (strcmp(task.state, "held") == 0)
+        printf("%-10s 'hive tasks release %s' starts it\n", "next", task.id);
+    if (task.is_service)
+        printf("%-10s %d\n", "replicas", task.replicas);
+    if (task.outdated)
+        printf("%-10s %d\n", "outdated", task.outdated);
+    print_progress(&task);
+    print_schedule(&task, cli_now_ms(json));
+    print_ports(task.ports);
+    print_usage(&task);
+    if (*task.restart && needs_drone) {
+        char result_text[64];
+        format_exit(task.exit_code, task.signal, result_text);
+        print_line("result", result_text);
+        print_restart(&task, cli_now_ms(json));
+    }
+    print_time("submitted", task.submitted_at_ms, cli_now_ms(json));
+    if (needs_drone)
+        print_time("assigned", task.assigned_at_ms, cli_now_ms(json));
+    if (*task.restart && needs_drone)
+        print_time("started", task.started_at_ms, cli_now_ms(json));
+    print_time("finished", task.finished_at_ms, cli_now_ms(json));
+    return task.is_service ? print_revisions(json) : print_events(json);
 }
 
 static const struct cli_table_column instance_columns[] = {

@@ -143,9 +143,8 @@ size_t clusters_running(char (*names)[HIVE_NAME_BYTES], size_t capacity)
                 snprintf(names[running++], HIVE_NAME_BYTES, "%s", cluster_file.name);
             hive_cluster_file_finish(&cluster_file);
         }
-        free(all[i]);
     }
-    free(all);
+    free_names(all, count);
     return running;
 }
 
