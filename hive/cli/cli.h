@@ -4,11 +4,13 @@
 
 #include <cjson/cJSON.h>
 #include <signal.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/types.h>
 
 #include "cli/output.h"
 #include "hive/api.h"
+#include "hive/limits.h"
 #include "hive/memory.h"
 #include "hive/options.h"
 
@@ -151,7 +153,8 @@ cJSON *cli_call_json(const struct cli *cli, struct hive_call call, int *http_sta
                      enum hive_exit *exit_status);
 cJSON *cli_get_json(const struct cli *cli, const char *path, enum hive_exit *exit_status);
 
-/* Requests a JSON object from the queen at `address`, and prints no error. Returns the object, which the caller deletes, or NULL. */
+/* Requests a JSON object from the queen at `address`, and prints no error. Returns the object, which the
+ * caller deletes, or NULL. */
 cJSON *cli_ask_queen(const struct cli *cli, const char *address, const char *path, int64_t timeout_ms);
 
 /* Requests the health of one node, without its drones. Without an answer, everything in it is 0. The caller
@@ -223,7 +226,8 @@ int cli_end_by_signal(int descriptor, int exit_status);
 /* Prints the document on one line and deletes it. */
 void cli_print_json(cJSON *json);
 
-/* Prints the document on one line if `is_printed` is set and `json` is not NULL. Deletes the document in any case. */
+/* Prints the document on one line if `is_printed` is set and `json` is not NULL. Deletes the document in
+ * any case. */
 void cli_print_json_if(bool is_printed, cJSON *json);
 
 /* Prints a table with a row for each of the `entries`, which are part of `json`. `what` names them in

@@ -36,7 +36,7 @@ bool cli_offer(const char *kind, const char *prefix)
         const char *needed, *text;
     } lists[] = {
         {.kind = "key", .path = "/kv?values=0&limit=1000", .array = "entries", .fields = {"key"}},
-        {.kind = "task", .path = "/tasks?" CLI_PAGE, .array = "tasks", .fields = {"id", "name", "label"}},
+        {.kind = "task", .path = "/tasks?limit=1000", .array = "tasks", .fields = {"id", "name", "label"}},
         {.kind = "unfinished", .path = UNFINISHED, .array = "tasks", .fields = {"id", "name", "label"}},
         {.kind = "service",
          .path = UNFINISHED,
@@ -49,9 +49,9 @@ bool cli_offer(const char *kind, const char *prefix)
          .fields = {"id"},
          .needed = "state",
          .text = "held"},
-        {.kind = "drone", .path = "/drones?" CLI_PAGE, .array = "drones", .fields = {"name", "address"}},
+        {.kind = "drone", .path = "/drones?limit=1000", .array = "drones", .fields = {"name", "address"}},
         {.kind = "member", .path = "/members", .array = "members", .fields = {"address"}},
-        {.kind = "lease", .path = "/leases?" CLI_PAGE, .array = "leases", .fields = {"lease"}}};
+        {.kind = "lease", .path = "/leases?limit=1000", .array = "leases", .fields = {"lease"}}};
     size_t i = 0, count = sizeof lists / sizeof *lists;
     while (i < count && strcmp(lists[i].kind, kind) != 0)
         i++;

@@ -1,9 +1,9 @@
 /* The outline of an application file: its name, its entries, and their order. */
 #include "cli/applications/application.h"
-#include "base/json.h"
 
 #include <errno.h>
 
+#include "base/json.h"
 #include "base/nearest.h"
 #include "base/text.h"
 #include "cli/applications/yaml_tree.h"

@@ -68,11 +68,6 @@ static enum hive_exit make_directory(const char *path)
 
 /* ---- the authority ---- */
 
-static cJSON *post(const struct cli *cli, const char *path, const char *body, enum hive_exit *status)
-{
-    return cli_call_json(cli, cli_post_without_key(path, body, true), NULL, status);
-}
-
 /* Requests a certificate as a joining queen does, and returns the answer, which has the authority's key and
  * the cluster's token. In this way any client with the token can make a backup. Returns NULL on failure. */
 static cJSON *request_secrets(const struct cli *cli, const struct hive_join_token *joining,
@@ -88,7 +83,8 @@ static cJSON *request_secrets(const struct cli *cli, const struct hive_join_toke
     cJSON_AddStringToObject(json, "host", "backup.invalid");
     cJSON_AddStringToObject(json, "name", "backup");
     char *body = hive_json_print_and_delete(json);
-    cJSON *secrets = post(&applicant, "/certificates", body, status);
+    cJSON *secrets =
+        cli_call_json(&applicant, cli_post_without_key("/certificates", body, true), NULL, status);
     free(body);
     hive_buffer_finish(&request);
     hive_buffer_finish(&key);
@@ -120,7 +116,8 @@ static enum hive_exit save_authority(const struct backup *backup)
     struct hive_join_token joining;
     enum hive_exit status = HIVE_EXIT_OK;
     cli.harmless_problem = "no-authority";
-    cJSON *tokens = hive_tls_files() ? post(&cli, "/join_tokens", "{}", &status) : NULL, *secrets = NULL;
+    const struct hive_call call = cli_post_without_key("/join_tokens", "{}", true);
+    cJSON *tokens = hive_tls_files() ? cli_call_json(&cli, call, NULL, &status) : NULL, *secrets = NULL;
     if (hive_join_token_parse(json_text(tokens, "queen"), &joining))
         secrets = request_secrets(&backup->cli, &joining, &status);
     if (secrets)

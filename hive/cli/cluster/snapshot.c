@@ -172,16 +172,10 @@ static enum hive_exit verify(const struct snapshot *snapshot, const char *path)
 static bool write_chunk(const void *data, size_t bytes, void *context)
 {
     struct snapshot *snapshot = context;
-    const char *at = data;
     save_target_watch(snapshot->path, NULL, 0); /* the reader of a pipe may take its time */
-    while (bytes && !snapshot->error_number) {
-        ssize_t count = write(snapshot->file, at, bytes);
-        if (count < 0 && errno != EINTR)
-            snapshot->error_number = errno;
-        at += count > 0 ? count : 0;
-        bytes -= count > 0 ? (size_t)count : 0;
-        snapshot->bytes += count > 0 ? (uint64_t)count : 0;
-    }
+    if (!snapshot->error_number)
+        snapshot->error_number = -hive_file_write_all(snapshot->file, data, bytes);
+    snapshot->bytes += bytes;
     if (snapshot->path && !snapshot->error_number && snapshot->bytes - snapshot->synced >= PACE_BYTES) {
         snapshot->error_number = fdatasync(snapshot->file) ? errno : 0;
         snapshot->synced = snapshot->bytes;
