@@ -17,6 +17,7 @@
 #include <uv.h>
 
 #include "hive/buffer.h"
+#include "hive/clock.h"
 #include "hive/error.h"
 #include "hive/limits.h"
 #include "hive/options.h"
@@ -172,6 +173,13 @@ void queen_observe(struct queen *queen, const struct queen_observer *observer, v
  * are stamped. Followers adopt the leader's clock and continue it if they become leader, so the times of a
  * task are comparable even if the leader changes meanwhile. This clock can differ from every wall clock. */
 int64_t queen_clock_offset_ms(struct queen *queen);
+
+/* Returns the present time on the clock of the replicated state. */
+static inline int64_t queen_clock_ms(struct queen *queen)
+{
+    return hive_clock_monotonic_ms() + queen_clock_offset_ms(queen);
+}
+
 raft_id queen_id(const struct queen *queen);
 
 /* Slow motion: all timeouts and the heartbeat interval are `factor` times as long as configured. `is_tied`:

@@ -4,7 +4,6 @@
 
 #include <sys/param.h>
 
-#include "hive/clock.h"
 #include "hive/memory.h"
 #include "state/projects.h"
 
@@ -39,12 +38,6 @@ static bool needs_room(const struct sweeper *sweeper)
     return fsm_store_bytes(queen_state(sweeper->queen)) + room > sweeper->max_store_bytes;
 }
 
-/* Returns the present time on the clock of the replicated state. */
-static int64_t stamp_of(const struct sweeper *sweeper)
-{
-    return hive_clock_monotonic_ms() + queen_clock_offset_ms(sweeper->queen);
-}
-
 /* Returns true if the projects of old revisions should be freed, because they alone cause the warning "quota"
  * or because the store has almost no room left for keys. */
 static bool revisions_crowd(const struct sweeper *sweeper)
@@ -53,7 +46,7 @@ static bool revisions_crowd(const struct sweeper *sweeper)
     uint64_t bytes = fsm_store_bytes(fsm), most = sweeper->max_store_bytes, warned = most - most / 5;
     if (!sweeper->has_limit || bytes <= warned)
         return false;
-    uint64_t spare_bytes = fsm_projects_spare_bytes(fsm, stamp_of(sweeper), false);
+    uint64_t spare_bytes = fsm_projects_spare_bytes(fsm, queen_clock_ms(sweeper->queen), false);
     return spare_bytes && (bytes - spare_bytes <= warned || bytes > most - most / 20);
 }
 
@@ -67,7 +60,8 @@ static bool sweep(struct sweeper *sweeper, bool is_full)
         return true;
     uint32_t keep_ms = needs_room(sweeper) ? MIN(sweeper->keep_ms, SHORT_KEEP_MS) : sweeper->keep_ms;
     bool may_propose = !sweeper->is_stopping && queen_is_leader(sweeper->queen, &term);
-    if (!may_propose || !fsm_projects_have_garbage(queen_state(sweeper->queen), stamp_of(sweeper), keep_ms)) {
+    if (!may_propose ||
+        !fsm_projects_have_garbage(queen_state(sweeper->queen), queen_clock_ms(sweeper->queen), keep_ms)) {
         sweeper->wanted_bytes = 0;
         if (!may_propose || !(is_full ? sweeper_spare_bytes(sweeper) > 0 : revisions_crowd(sweeper)))
             return false;
@@ -107,7 +101,7 @@ bool sweeper_make_room(struct sweeper *sweeper, uint64_t bytes)
 
 uint64_t sweeper_spare_bytes(const struct sweeper *sweeper)
 {
-    return fsm_projects_spare_bytes(queen_state(sweeper->queen), stamp_of(sweeper), true);
+    return fsm_projects_spare_bytes(queen_state(sweeper->queen), queen_clock_ms(sweeper->queen), true);
 }
 
 bool sweeper_free_one(struct sweeper *sweeper)

@@ -290,14 +290,9 @@ static struct comparison compare(struct controller *controller, const struct fsm
     return comparison;
 }
 
-static int64_t state_time_ms(const struct controller *controller)
-{
-    return hive_clock_monotonic_ms() + queen_clock_offset_ms(controller->config.queen);
-}
-
 unsigned shortfall_of(struct controller *controller, const struct fsm_task *task)
 {
-    return compare(controller, task, state_time_ms(controller)).kinds;
+    return compare(controller, task, queen_clock_ms(controller->config.queen)).kinds;
 }
 
 /* ---- all tasks ---- */
@@ -323,7 +318,7 @@ static bool survey_task(const struct fsm_task *task, void *context)
 
 const struct shortfalls *shortfall_survey(struct controller *controller)
 {
-    struct survey survey = {.controller = controller, .time_ms = state_time_ms(controller)};
+    struct survey survey = {.controller = controller, .time_ms = queen_clock_ms(controller->config.queen)};
     int64_t now_ms = hive_clock_monotonic_ms();
     if (now_ms >= controller->survey_due_ms) {
         controller->shortfalls = (struct shortfalls){0};
