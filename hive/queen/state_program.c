@@ -579,12 +579,8 @@ static void on_output(uv_stream_t *stream, ssize_t bytes, const uv_buf_t *buffer
 
 static void forget_messages(struct state_program *program)
 {
-    struct message *message;
-    while ((message = STAILQ_FIRST(&program->messages))) {
-        STAILQ_REMOVE_HEAD(&program->messages, link);
-        free(message);
-    }
-    program->message_count = program->message_bytes = 0;
+    while (!STAILQ_EMPTY(&program->messages))
+        free(take_message(program));
     program->skips_line = false;
     hive_buffer_clear(&program->line);
 }
