@@ -63,10 +63,16 @@ bool answer_read_etag(const char *text, uint64_t *index)
     return !errno && !strcmp(end, is_quoted ? "\"" : "");
 }
 
-static void reply_unavailable(struct hive_request *request, const char *type, const char *detail)
+void answer_unavailable(struct hive_request *request, const char *type, const char *format, ...)
 {
+    struct hive_buffer detail = {0};
+    va_list arguments;
+    va_start(arguments, format);
+    hive_buffer_vformat(&detail, format, arguments);
+    va_end(arguments);
     hive_request_set_header(request, "Retry-After", "1");
-    hive_request_reply_problem(request, 503, type, "%s", detail);
+    hive_request_reply_problem(request, 503, type, "%s", detail.data);
+    hive_buffer_finish(&detail);
 }
 
 /* The reasons for which membership changes and transfers are refused, and what to do about them.
@@ -79,8 +85,8 @@ static void refuse(struct hive_request *request, enum raft_status status)
     case RAFT_OK:
     case RAFT_NOT_LEADER:
     case RAFT_TRANSFERRING:
-        reply_unavailable(request, "no-leader",
-                          "leadership is being transferred, so nothing was changed: try again in a second");
+        answer_unavailable(request, "no-leader",
+                           "leadership is being transferred, so nothing was changed: try again in a second");
         return;
     case RAFT_CHANGE_PENDING:
         type = "change-pending";
@@ -154,8 +160,8 @@ bool answer_if_removed(struct hive_request *request)
     const struct node *node = hive_request_context(request);
     if (!queen_was_removed(node->queen))
         return false;
-    reply_unavailable(request, "no-leader",
-                      "this queen was removed from the cluster, and nothing was changed: use another one");
+    answer_unavailable(request, "no-leader",
+                       "this queen was removed from the cluster, and nothing was changed: use another one");
     return true;
 }
 
@@ -172,7 +178,7 @@ bool answer_unless_done(struct hive_request *request, const struct queen_answer 
         if (answer->leader)
             forward_to_leader(request, answer->leader);
         else if (!answer_if_removed(request))
-            reply_unavailable(
+            answer_unavailable(
                 request, "no-leader",
                 "there is no leader now, so nothing was changed: an election needs a majority of the queens");
         return true;
@@ -184,13 +190,13 @@ bool answer_unless_done(struct hive_request *request, const struct queen_answer 
             "only with the same Idempotency-Key; without one, read the current state first");
         return true;
     case QUEEN_UNCONFIRMED:
-        reply_unavailable(
+        answer_unavailable(
             request, "no-quorum",
             "no majority confirmed in time that this queen is still the leader: try again, or use "
             "?consistency=stale to accept data that may be out of date");
         return true;
     case QUEEN_NO_DATA:
-        reply_unavailable(
+        answer_unavailable(
             request, "no-data",
             "this queen has no data yet: it belongs to no group, or has not found a leader since it "
             "started; see /healthz, and docs/majority-lost.md if the majority is lost");
@@ -211,11 +217,11 @@ bool answer_unless_done(struct hive_request *request, const struct queen_answer 
             "deletes of existing keys in \"success\"");
         return true;
     case QUEEN_BUSY:
-        reply_unavailable(request, "busy",
-                          "too many requests are waiting, and this one was rejected: try again in a second");
+        answer_unavailable(request, "busy",
+                           "too many requests are waiting, and this one was rejected: try again in a second");
         return true;
     case QUEEN_NOT_READY:
-        reply_unavailable(
+        answer_unavailable(
             request, "no-leader",
             "the leader was elected a moment ago, and nothing was changed: try again in a second");
         return true;
@@ -225,8 +231,8 @@ bool answer_unless_done(struct hive_request *request, const struct queen_answer 
                                    "was changed: upgrade all queens first");
         return true;
     case QUEEN_STOPPING:
-        reply_unavailable(request, "stopping",
-                          "this queen is stopping, and nothing was changed: use another queen");
+        answer_unavailable(request, "stopping",
+                           "this queen is stopping, and nothing was changed: use another queen");
         return true;
     }
     return false;
@@ -264,8 +270,7 @@ bool answer_unless_applied(struct hive_request *request, const struct queen_answ
 static bool is_crowded(const struct node *node, const struct fsm_command *command)
 {
     /* One command is accepted after a pause. One that is only proposed has ended the pause, too. */
-    int64_t stamp_ms =
-        node->proposed_readings ? 0 : hive_clock_monotonic_ms() + queen_clock_offset_ms(node->queen);
+    int64_t stamp_ms = node->proposed_readings ? 0 : queen_clock_ms(node->queen);
     return command->idempotency_key.size > 0 &&
            fsm_sessions_are_crowded(queen_state(node->queen), command, stamp_ms);
 }
@@ -333,6 +338,13 @@ void answer_json(struct hive_request *request, unsigned status, const char *form
     hive_buffer_vformat(&json, format, arguments);
     va_end(arguments);
     hive_request_reply_json(request, status, &json);
+}
+
+void answer_document(struct hive_request *request, cJSON *json)
+{
+    char *text = hive_json_print_and_delete(json);
+    hive_request_reply(request, 200, "application/json", text, strlen(text));
+    free(text);
 }
 
 cJSON *answer_parse_body(const struct hive_request *request, struct hive_error *error)

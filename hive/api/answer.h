@@ -56,6 +56,14 @@ void answer_full(struct hive_request *request, int cap, const char *what);
 void answer_json(struct hive_request *request, unsigned status, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 
+/* Answers 200 with the JSON document, and deletes the document. */
+void answer_document(struct hive_request *request, cJSON *json);
+
+/* Answers 503 with a problem whose detail is formatted as by printf, and tells the client to try again in a
+ * second. */
+void answer_unavailable(struct hive_request *request, const char *type, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+
 /* Parses the body of a request as a JSON object, which the caller owns. Returns NULL with a message if the
  * body is invalid. */
 cJSON *answer_parse_body(const struct hive_request *request, struct hive_error *error);

@@ -63,19 +63,16 @@ static void take_report(struct hive_request *request, struct node *node, cJSON *
     cJSON_AddItemToArray(applies->reports, report);
     if (cJSON_GetArraySize(applies->reports) > KEPT_RUNS)
         cJSON_DeleteItemFromArray(applies->reports, 0);
-    char *text = hive_json_print_and_delete(json);
-    hive_request_reply(request, 200, "application/json", text, strlen(text));
-    free(text);
+    answer_document(request, json);
 }
 
 static void on_leadership(const struct queen_answer *answer, void *request)
 {
     struct hive_error error;
-    size_t bytes;
+    const char *application;
     if (answer_unless_done(request, answer))
         return;
-    const char *body = hive_request_body(request, &bytes), *application;
-    cJSON *report = hive_json_parse_body(body, bytes, &error);
+    cJSON *report = answer_parse_body(request, &error);
     if (report && !hive_json_string(report, "application", &application, &error)) {
         take_report(request, hive_request_context(request), report);
         return;

@@ -65,12 +65,10 @@ static void on_health(struct hive_http_response *response, void *context)
         finish(state, CATCH_UP_OLD_LEADER);
         return;
     }
-    hive_request_set_header(state->request, "Retry-After", "1");
-    hive_request_reply_problem(
-        state->request, 503, "no-quorum",
-        "the leader, %s, does not accept the credentials that this queen accepts (%s): "
-        "compare their tokens, or use the leader",
-        state->leader, state->refusal.detail);
+    answer_unavailable(state->request, "no-quorum",
+                       "the leader, %s, does not accept the credentials that this queen accepts (%s): "
+                       "compare their tokens, or use the leader",
+                       state->leader, state->refusal.detail);
     free(state);
 }
 

@@ -250,14 +250,10 @@ static void certify(struct hive_request *request, enum applicant applicant, cons
             cJSON_AddStringToObject(answer, "second_token", drone_key);
         }
     }
-    struct hive_buffer body = {0};
-    char *printed = hive_json_print_and_delete(answer);
-    hive_buffer_append_text(&body, printed);
-    free(printed);
     hive_buffer_finish(&key);
     hive_buffer_finish(&certificate);
     hive_log_info("certificate issued", LOG_S("for", is_queen ? "queen" : "drone"), LOG_S("host", host));
-    hive_request_reply_json(request, 200, &body);
+    answer_document(request, answer);
 }
 
 static void on_current(const struct queen_answer *answer, void *context)

@@ -10,13 +10,6 @@
 #include "state/bytes.h"
 #include "supervisor/terms.h"
 
-static void reply(struct hive_request *request, cJSON *json)
-{
-    char *text = hive_json_print_and_delete(json);
-    hive_request_reply(request, 200, "application/json", text, strlen(text));
-    free(text);
-}
-
 static void add_text_or_null(cJSON *json, const char *name, const char *text)
 {
     cJSON_AddItemToObject(json, name, *text ? cJSON_CreateString(text) : cJSON_CreateNull());
@@ -164,7 +157,7 @@ static void on_list(const struct queen_answer *answer, void *context)
         if (!drone->is_suspect)
             add_other_copies(scheduler, drone, entries);
     add_text_or_null(page, "next", data ? last : "");
-    reply(request, page);
+    answer_document(request, page);
 }
 
 void handle_list_data(struct hive_request *request, void *context)
@@ -205,7 +198,7 @@ void data_answer_document(struct hive_request *request, const struct fsm *fsm)
     unsigned owners = fsm_data_resolve(fsm, name, &owner);
     const struct fsm_data *data = owners == 1 ? fsm_data_find(fsm, &owner) : NULL;
     if (data)
-        reply(request, describe(hive_request_context(request), fsm, data));
+        answer_document(request, describe(hive_request_context(request), fsm, data));
     else
         data_answer_unresolved(request, owners);
 }

@@ -22,7 +22,6 @@ static const char *explain_conflict(enum fsm_command_type type)
 
 static void on_changed(const struct queen_answer *answer, void *context)
 {
-    static const char done[] = "{\"result\":\"OK\"}";
     struct hive_request *request = context;
     const struct node *node = hive_request_context(request);
     if (answer_unless_applied(request, answer))
@@ -37,7 +36,7 @@ static void on_changed(const struct queen_answer *answer, void *context)
     else if (result->type != FSM_DATA_DELETE && result->type != FSM_DATA_ABANDON)
         data_answer_document(request, queen_state(node->queen));
     else
-        hive_request_reply(request, 200, "application/json", done, sizeof done - 1);
+        answer_json(request, 200, "{\"result\":\"OK\"}");
 }
 
 void handle_delete_data(struct hive_request *request, void *context)

@@ -3,6 +3,7 @@
 #include "api/answer.h"
 #include "api/routes.h"
 #include "api/task_fields.h"
+#include "base/json.h"
 #include "hive/address.h"
 #include "hive/memory.h"
 #include "scheduler/controller.h"
@@ -18,11 +19,6 @@ struct listing {
     cJSON *services;
     cJSON *ports; /* the endpoints of the present service */
 };
-
-static const char *text_of(const cJSON *object, const char *name)
-{
-    return cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(object, name));
-}
 
 /* Returns the member `name` of the object, after adding it as an empty object if it is missing. */
 static cJSON *object_in(cJSON *object, const char *name)
@@ -119,7 +115,7 @@ static void add_for_traefik(cJSON *document, const char *service, const cJSON *p
     cJSON *entry = object_in(object_in(object_in(document, "http"), "services"), name);
     cJSON *servers = array_in(object_in(entry, "loadBalancer"), "servers");
     for (const cJSON *endpoint = port->child; endpoint; endpoint = endpoint->next) {
-        char *url = hive_format("http://%s", text_of(endpoint, "address"));
+        char *url = hive_format("http://%s", json_text(endpoint, "address"));
         cJSON_AddStringToObject(append_object(servers), "url", url);
         free(url);
     }
@@ -130,11 +126,11 @@ static void add_for_prometheus(cJSON *document, const char *service, const cJSON
 {
     for (const cJSON *endpoint = port->child; endpoint; endpoint = endpoint->next) {
         cJSON *group = append_object(document);
-        cJSON_AddItemToArray(array_in(group, "targets"), cJSON_CreateString(text_of(endpoint, "address")));
+        cJSON_AddItemToArray(array_in(group, "targets"), cJSON_CreateString(json_text(endpoint, "address")));
         cJSON *labels = object_in(group, "labels");
         cJSON_AddStringToObject(labels, "service", service);
         cJSON_AddStringToObject(labels, "__meta_hive_port", port->string);
-        cJSON_AddStringToObject(labels, "__meta_hive_task", text_of(endpoint, "task"));
+        cJSON_AddStringToObject(labels, "__meta_hive_task", json_text(endpoint, "task"));
     }
 }
 
@@ -145,7 +141,7 @@ static void add_short_names(cJSON *document, const cJSON *services)
 {
     cJSON *taken = cJSON_CreateObject();
     for (const cJSON *service = services->child; service; service = service->next) {
-        const char *slash = strchr(text_of(service, "name"), '/');
+        const char *slash = strchr(json_text(service, "name"), '/');
         if (!slash || cJSON_GetObjectItemCaseSensitive(taken, slash + 1))
             continue;
         cJSON_AddNullToObject(taken, slash + 1);
@@ -179,16 +175,14 @@ static void reply(struct hive_request *request, const struct queen_answer *answe
         for (const cJSON *service = listing.services->child; service; service = service->next)
             for (const cJSON *port = cJSON_GetObjectItemCaseSensitive(service, "endpoints")->child; port;
                  port = port->next)
-                convert(document, text_of(service, "name"), port);
+                convert(document, json_text(service, "name"), port);
         if (convert == add_for_traefik && !has_full_names)
             add_short_names(document, listing.services);
         cJSON_Delete(listing.services);
     } else {
         cJSON_AddItemToObject(document, "services", listing.services);
     }
-    char *text = hive_json_print_and_delete(document);
-    hive_request_reply(request, 200, "application/json", text, strlen(text));
-    free(text);
+    answer_document(request, document);
 }
 
 static void on_list(const struct queen_answer *answer, void *request)

@@ -42,9 +42,8 @@ static void on_answer(struct hive_http_response *response, void *context)
         hive_request_reply(passed->request, (unsigned)response->status, response->content_type,
                            response->body.data, response->body.size);
     } else {
-        hive_request_set_header(passed->request, "Retry-After", "1");
-        hive_request_reply_problem(passed->request, 503, "busy",
-                                   "the program's supervisor does not answer: %s", response->failure);
+        answer_unavailable(passed->request, "busy", "the program's supervisor does not answer: %s",
+                           response->failure);
     }
     close(passed->folder);
     free(passed);
@@ -106,7 +105,6 @@ static int check_request(const cJSON *json, const char *name, struct hive_error 
  * Returns 0, or a negative errno without having answered. */
 static int serve(struct hive_request *request, const char *directory, const char *name, const cJSON *json)
 {
-    static const char done[] = "{\"served\":true}";
     if (!hive_json_has(json, "argv"))
         return pass_on(request, directory, name, json);
     const struct node *node = hive_request_context(request);
@@ -114,7 +112,7 @@ static int serve(struct hive_request *request, const char *directory, const char
         return -EPERM;
     int result = commands_submit(directory, name, json);
     if (!result)
-        hive_request_reply(request, 200, "application/json", done, sizeof done - 1);
+        answer_json(request, 200, "{\"served\":true}");
     return result;
 }
 

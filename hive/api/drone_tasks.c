@@ -139,6 +139,14 @@ static int parse_order(cJSON *json, struct task_order *order, struct hive_error 
     return code;
 }
 
+static struct do_task *new_pending(struct hive_request *request, const char *id)
+{
+    struct do_task *pending = hive_calloc(1, sizeof *pending);
+    pending->request = request;
+    snprintf(pending->id, sizeof pending->id, "%s", id);
+    return pending;
+}
+
 void handle_do_task(struct hive_request *request, void *context)
 {
     struct node *node = context;
@@ -151,23 +159,11 @@ void handle_do_task(struct hive_request *request, void *context)
     struct hive_error error;
     struct task_order order = {0};
     cJSON *json = answer_parse_body(request, &error);
-    if (!json || task_fields_unseal(request, json, &error) || parse_order(json, &order, &error)) {
+    if (!json || task_fields_unseal(request, json, &error) || parse_order(json, &order, &error))
         hive_request_reply_problem(request, 400, "bad-request", "%s", error.message);
-    } else {
-        struct do_task *pending = hive_calloc(1, sizeof *pending);
-        pending->request = request;
-        snprintf(pending->id, sizeof pending->id, "%s", order.id);
-        drone_do_task(node->drone, &order, reply_outcome, pending);
-    }
+    else
+        drone_do_task(node->drone, &order, reply_outcome, new_pending(request, order.id));
     cJSON_Delete(json);
-}
-
-static struct do_task *new_pending(struct hive_request *request, const char *id)
-{
-    struct do_task *pending = hive_calloc(1, sizeof *pending);
-    pending->request = request;
-    snprintf(pending->id, sizeof pending->id, "%s", id);
-    return pending;
 }
 
 /* Returns true if the request carries the cluster's token as its bearer token, and not a drone's key or a
@@ -205,9 +201,8 @@ bool drone_tasks_check_pass(struct hive_request *request, const struct node *nod
     const char *pass = hive_request_header(request, DRONE_PASS_HEADER);
     int result = pass ? drone_check_pass(node->drone, pass) : -EPERM;
     if (result == -EAGAIN) {
-        hive_request_set_header(request, "Retry-After", "1");
-        hive_request_reply_problem(request, 503, "busy",
-                                   "this drone is not registered yet, or the queens must be upgraded first");
+        answer_unavailable(request, "busy",
+                           "this drone is not registered yet, or the queens must be upgraded first");
     } else if (result) {
         hive_request_reply_problem(request, 403, "forbidden",
                                    "this needs the cluster's token: the key of a drone is not enough");
@@ -335,7 +330,6 @@ void handle_list_copies(struct hive_request *request, void *context)
 
 void handle_mark_copy(struct hive_request *request, void *context)
 {
-    static const char done[] = "{\"result\":\"OK\"}";
     const struct node *node = context;
     if (answer_unless_keeper(request, node))
         return;
@@ -356,7 +350,7 @@ void handle_mark_copy(struct hive_request *request, void *context)
     else if (code)
         reply_refusal(request, code, error.message);
     else
-        hive_request_reply(request, 200, "application/json", done, sizeof done - 1);
+        answer_json(request, 200, "{\"result\":\"OK\"}");
     cJSON_Delete(json);
 }
 
@@ -442,7 +436,6 @@ static int parse_input(struct hive_request *request, int64_t *from, struct hive_
 static void store_input(struct hive_request *request, const char *directory, int64_t from,
                         const struct hive_buffer *part)
 {
-    static const char done[] = "{\"result\":\"OK\"}";
     int result = directory ? attachment_renew(directory) : -ENOENT;
     if (!result && from >= 0)
         result = attachment_offer_input(directory, (uint64_t)from, part);
@@ -456,7 +449,7 @@ static void store_input(struct hive_request *request, const char *directory, int
         hive_request_reply_problem(request, 500, "internal", "this drone cannot store the input: %s",
                                    strerror(-result));
     } else {
-        hive_request_reply(request, 200, "application/json", done, sizeof done - 1);
+        answer_json(request, 200, "{\"result\":\"OK\"}");
     }
 }
 

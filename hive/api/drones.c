@@ -13,6 +13,7 @@
 #include "scheduler/controller.h"
 #include "scheduler/scheduler.h"
 #include "security/drone_pass.h"
+#include "state/bytes.h"
 #include "state/services.h"
 
 /* A renewal costs the leader about 0.1 ms. So the minimum interval of a drone's renewals is this time,
@@ -191,7 +192,7 @@ static bool is_too_early(const struct registration *registration, const struct f
         if (strcmp(other->name, registration->name) == 0)
             return true;
     fsm_drone_each(fsm, "", count_namesake, &namesakes);
-    int64_t now_ms = hive_clock_monotonic_ms() + queen_clock_offset_ms(registration->node->queen);
+    int64_t now_ms = queen_clock_ms(registration->node->queen);
     return now_ms - namesakes.newest_ms < namesakes.count * NAMESAKE_MS;
 }
 
@@ -230,23 +231,16 @@ static bool find_former(const struct registration *registration, const struct fs
     return has_answered_since || strcmp(live->name, registration->name) != 0;
 }
 
-static struct fsm_bytes bytes_of(const char *text)
+static void on_dismissed(const struct queen_answer *answer, void *request)
 {
-    return (struct fsm_bytes){.data = text, .size = strlen(text)};
-}
-
-static void on_dismissed(const struct queen_answer *answer, void *context)
-{
-    struct hive_request *request = context;
-    if (answer_unless_applied(request, answer))
-        return;
-    answer_json(request, 200, "{\"result\":\"OK\"}");
+    if (!answer_unless_applied(request, answer))
+        answer_json(request, 200, "{\"result\":\"OK\"}");
 }
 
 /* Removes a drone without reporting it any more. The commands are applied in order, so one answer does. */
 static void dismiss(struct queen *queen, const char *address, queen_done *done, void *context)
 {
-    const struct fsm_command removal = {.type = FSM_DRONE_REMOVE, .drone = bytes_of(address)};
+    const struct fsm_command removal = {.type = FSM_DRONE_REMOVE, .drone = fsm_bytes_of(address)};
     const struct fsm_command forgetting = {
         .type = FSM_DRONE_DRAIN, .drone = removal.drone, .drain = FSM_DRAIN_FORGET};
     queen_propose(queen, &removal, queen_ignore_answer, NULL);
@@ -264,13 +258,14 @@ static void on_left(const struct queen_answer *answer, void *context)
 /* It gives up its capacity and is removed: that marks its row as stopped, not lost. */
 static void record_stop(struct registration *registration, const struct fsm_drone *drone)
 {
-    const struct fsm_command removal = {.type = FSM_DRONE_REMOVE, .drone = bytes_of(registration->address)};
+    const struct fsm_command removal = {.type = FSM_DRONE_REMOVE,
+                                        .drone = fsm_bytes_of(registration->address)};
     const struct fsm_command closing = {.type = *drone->hostname ? FSM_DRONE_ARRIVE : FSM_DRONE_REGISTER,
                                         .drone = removal.drone,
-                                        .name = bytes_of(registration->name),
-                                        .version = bytes_of(registration->version),
-                                        .hostname = bytes_of(drone->hostname),
-                                        .former = bytes_of("")};
+                                        .name = fsm_bytes_of(registration->name),
+                                        .version = fsm_bytes_of(registration->version),
+                                        .hostname = fsm_bytes_of(drone->hostname),
+                                        .former = fsm_bytes_of("")};
     queen_propose(registration->node->queen, &closing, queen_ignore_answer, NULL);
     queen_propose(registration->node->queen, &removal, on_left, registration);
 }
@@ -292,6 +287,24 @@ static void take_leave(struct registration *registration, const struct fsm *fsm)
     finish(registration);
 }
 
+/* Proposes to write the registration. `former` is the address whose tasks the drone takes along, or "". */
+static void propose_registration(struct registration *registration, const struct fsm *fsm, const char *former)
+{
+    const char *hostname = fsm_format(fsm) >= 6 ? registration->hostname : "";
+    LIST_INSERT_HEAD(&registration->node->registrations, registration, link);
+    struct fsm_command command = {
+        .type = *former || *hostname ? FSM_DRONE_ARRIVE : FSM_DRONE_REGISTER,
+        .hostname = fsm_bytes_of(hostname),
+        .former = fsm_bytes_of(former),
+        .drone = fsm_bytes_of(registration->address),
+        .name = fsm_bytes_of(registration->name),
+        .version = fsm_bytes_of(registration->version),
+        .capacity = (uint32_t)registration->capacity,
+        .idempotency_key = registration->idempotency_key,
+    };
+    queen_propose(registration->node->queen, &command, on_applied, registration);
+}
+
 /* Drones renew their registration regularly. If nothing has changed, nothing is written, and no
  * idempotency key is used up. */
 static void on_machine(const struct queen_answer *answer, void *context)
@@ -308,50 +321,28 @@ static void on_machine(const struct queen_answer *answer, void *context)
         take_leave(registration, answer->fsm);
         return;
     }
+    bool is_signed_by_drone = hive_request_drone(registration->request);
+    const char *former;
     if (is_registered(registration, answer->fsm)) {
         controller_drone_renewed(registration->node->controller, registration->address);
         reply_registered(registration);
-        finish(registration);
+    } else if (is_signed_by_drone && is_too_early(registration, answer->fsm)) {
+        answer_unavailable(registration->request, "busy",
+                           "a drone named %s has registered a moment ago: try again later",
+                           registration->name);
+    } else if (is_signed_by_drone && is_taken(registration, answer->fsm)) {
+        answer_unavailable(registration->request, "busy",
+                           "another drone uses %s, or did so a moment ago: this one is registered once "
+                           "that one has been silent for some seconds",
+                           registration->address);
+    } else if (!find_former(registration, answer->fsm, &former)) {
+        answer_unavailable(registration->request, "busy",
+                           "this drone is registered once it is silent at its former address");
+    } else {
+        propose_registration(registration, answer->fsm, former);
         return;
     }
-    if (hive_request_drone(registration->request) && is_too_early(registration, answer->fsm)) {
-        hive_request_set_header(registration->request, "Retry-After", "1");
-        hive_request_reply_problem(registration->request, 503, "busy",
-                                   "a drone named %s has registered a moment ago: try again later",
-                                   registration->name);
-        finish(registration);
-        return;
-    }
-    if (hive_request_drone(registration->request) && is_taken(registration, answer->fsm)) {
-        hive_request_set_header(registration->request, "Retry-After", "1");
-        hive_request_reply_problem(
-            registration->request, 503, "busy",
-            "another drone uses %s, or did so a moment ago: this one is registered once "
-            "that one has been silent for some seconds",
-            registration->address);
-        finish(registration);
-        return;
-    }
-    const char *former, *hostname = fsm_format(answer->fsm) >= 6 ? registration->hostname : "";
-    if (!find_former(registration, answer->fsm, &former)) {
-        hive_request_set_header(registration->request, "Retry-After", "1");
-        hive_request_reply_problem(registration->request, 503, "busy",
-                                   "this drone is registered once it is silent at its former address");
-        finish(registration);
-        return;
-    }
-    LIST_INSERT_HEAD(&registration->node->registrations, registration, link);
-    struct fsm_command command = {
-        .type = *former || *hostname ? FSM_DRONE_ARRIVE : FSM_DRONE_REGISTER,
-        .hostname = bytes_of(hostname),
-        .former = bytes_of(former),
-        .drone = bytes_of(registration->address),
-        .name = bytes_of(registration->name),
-        .version = bytes_of(registration->version),
-        .capacity = (uint32_t)registration->capacity,
-        .idempotency_key = registration->idempotency_key,
-    };
-    queen_propose(registration->node->queen, &command, on_applied, registration);
+    finish(registration);
 }
 
 void handle_register(struct hive_request *request, void *context)
@@ -364,34 +355,25 @@ void handle_register(struct hive_request *request, void *context)
     registration->request = request;
     registration->node = node;
     registration->json = answer_parse_body(request, &error);
+    const char *signer = hive_request_drone(request);
     if (!registration->json || parse(registration, &error)) {
         hive_request_reply_problem(request, 400, "bad-request", "%s", error.message);
-        finish(registration);
-        return;
-    }
-    const char *signer = hive_request_drone(request);
-    if (signer && strcmp(signer, registration->name) != 0) {
+    } else if (signer && strcmp(signer, registration->name) != 0) {
         hive_request_reply_problem(request, 403, "forbidden", "the key of the drone %s cannot register %s",
                                    signer, registration->name);
-        finish(registration);
-        return;
-    }
-    /* Otherwise a drone could replace any other one. */
-    if (!hive_request_is_from(request, registration->host)) {
+    } else if (!hive_request_is_from(request, registration->host)) {
+        /* Otherwise a drone could replace any other one. */
         hive_request_set_header(request, "Connection", "close"); /* the next one may have a new certificate */
         hive_request_reply_problem(request, 403, "forbidden",
                                    "the drone's certificate is not for its address, %s",
                                    registration->address);
-        finish(registration);
+    } else if (answer_idempotency_key(request, &registration->idempotency_key) &&
+               answer_flag(request, "leaving", &registration->is_leaving) &&
+               answer_flag(request, "ended", &registration->has_ended)) {
+        queen_read(node->queen, false, on_machine, registration);
         return;
     }
-    if (!answer_idempotency_key(request, &registration->idempotency_key) ||
-        !answer_flag(request, "leaving", &registration->is_leaving) ||
-        !answer_flag(request, "ended", &registration->has_ended)) {
-        finish(registration);
-        return;
-    }
-    queen_read(node->queen, false, on_machine, registration);
+    finish(registration);
 }
 
 /* A page of the registered drones, with their health as the leader sees it. */
@@ -432,14 +414,17 @@ static bool add_drone(const struct fsm_drone *drone, void *context)
     return true;
 }
 
-static void list_drones(struct hive_request *request, struct node *node, const struct fsm *fsm)
+static void on_list(const struct queen_answer *answer, void *request)
 {
+    if (answer_unless_done(request, answer))
+        return;
+    const struct node *node = hive_request_context(request);
     struct listing listing = {.controller = node->controller, .clock = answer_clock(node)};
     const char *after = hive_request_query(request, "after");
     if (!answer_limit(request, &listing.left))
         return;
     hive_buffer_format(&listing.json, "{\"now_ms\":%" PRId64 ",\"drones\":[", listing.clock.now_ms);
-    fsm_drone_each(fsm, after ? after : "", add_drone, &listing);
+    fsm_drone_each(answer->fsm, after ? after : "", add_drone, &listing);
     hive_buffer_append_text(&listing.json, "],\"next\":");
     if (listing.has_more)
         hive_json_append_string(&listing.json, listing.last, strlen(listing.last));
@@ -449,24 +434,9 @@ static void list_drones(struct hive_request *request, struct node *node, const s
     hive_request_reply_json(request, 200, &listing.json);
 }
 
-static void on_list(const struct queen_answer *answer, void *context)
-{
-    struct registration *ask = context;
-    if (!answer_unless_done(ask->request, answer))
-        list_drones(ask->request, ask->node, answer->fsm);
-    finish(ask);
-}
-
 void handle_list_drones(struct hive_request *request, void *context)
 {
-    struct node *node = context;
-    bool stale;
-    if (answer_if_drone(request, node) || !answer_reads_stale(request, &stale))
-        return;
-    struct registration *ask = hive_calloc(1, sizeof *ask);
-    ask->request = request;
-    ask->node = node;
-    answer_read(request, node, stale, on_list, ask);
+    answer_from_state(request, context, on_list);
 }
 
 static void on_drained(const struct queen_answer *answer, void *context)
@@ -490,7 +460,7 @@ static void drain(struct hive_request *request, const struct node *node, enum fs
         (how == FSM_DRAIN_FORGET && !answer_flag(request, "ended", &has_ended)))
         return;
     const char *address = hive_request_segment(request, 0, NULL);
-    struct fsm_command command = {.type = FSM_DRONE_DRAIN, .drone = bytes_of(address), .drain = how};
+    struct fsm_command command = {.type = FSM_DRONE_DRAIN, .drone = fsm_bytes_of(address), .drain = how};
     if (!*address || strlen(address) >= HIVE_ADDRESS_BYTES)
         hive_request_reply_problem(request, 404, "not-found", "this is not the address of a drone");
     else if (how == FSM_DRAIN_FORGET && fsm_format(queen_state(node->queen)) < 5)

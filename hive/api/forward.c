@@ -98,11 +98,10 @@ void redirect_to_leader(struct hive_request *request)
 
 static void refuse_unsent(struct hive_request *request, const char *why)
 {
-    hive_request_set_header(request, "Retry-After", "1");
-    hive_request_reply_problem(request, 503, "no-leader",
-                               "this queen cannot connect to the leader (%s), so nothing was changed: "
-                               "try again in a second, or at another queen",
-                               why);
+    answer_unavailable(request, "no-leader",
+                       "this queen cannot connect to the leader (%s), so nothing was changed: "
+                       "try again in a second, or at another queen",
+                       why);
 }
 
 static void take_answer(struct hive_http_response *response, struct hive_request *request)

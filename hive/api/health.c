@@ -211,9 +211,8 @@ static void append_more_drones(uv_idle_t *next_turn)
 static void give_up(struct drones *drones)
 {
     hive_buffer_finish(&drones->json);
-    hive_request_set_header(drones->request, "Retry-After", "1");
-    hive_request_reply_problem(drones->request, 503, "busy",
-                               "too many clients want the list of drones: try again later, or add ?drones=0");
+    answer_unavailable(drones->request, "busy",
+                       "too many clients want the list of drones: try again later, or add ?drones=0");
     end_listing(drones);
 }
 

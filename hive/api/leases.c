@@ -5,7 +5,6 @@
 
 #include "api/answer.h"
 #include "api/routes.h"
-#include "hive/clock.h"
 #include "hive/json.h"
 #include "hive/limits.h"
 
@@ -13,8 +12,7 @@
 static int64_t since_last_command_ms(struct hive_request *request, const struct fsm *fsm)
 {
     const struct node *node = hive_request_context(request);
-    int64_t stamp_ms = hive_clock_monotonic_ms() + queen_clock_offset_ms(node->queen);
-    return fsm_time_after(fsm, stamp_ms) - fsm_time_ms(fsm);
+    return fsm_time_after(fsm, queen_clock_ms(node->queen)) - fsm_time_ms(fsm);
 }
 
 static void append_lease(struct hive_buffer *json, const struct fsm_lease *lease, int64_t passed_ms)

@@ -22,8 +22,7 @@
 /* A membership change that is being made. */
 struct change {
     struct hive_request *request;
-    struct node *node;
-    struct raft_change change;
+    raft_id member;
 };
 
 /* Answers if the change failed, and returns true. */
@@ -41,21 +40,16 @@ static void on_changed(const struct queen_answer *answer, void *context)
     struct change *change = context;
     if (!answer_unless_changed(change->request, answer)) {
         answer_json(change->request, 200, "{\"result\":\"OK\",\"id\":\"%" PRIu64 "\",\"index\":%" PRIu64 "}",
-                    change->change.member.id, answer->index);
+                    change->member, answer->index);
     }
     free(change);
 }
 
-static void start(struct change *change)
+static void start(struct hive_request *request, const struct node *node, const struct raft_change *wanted)
 {
-    queen_change(change->node->queen, &change->change, on_changed, change);
-}
-
-static struct change *new_change(struct hive_request *request, struct node *node, enum raft_change_type type)
-{
-    struct change *change = hive_calloc(1, sizeof *change);
-    *change = (struct change){.request = request, .node = node, .change.type = type};
-    return change;
+    struct change *change = hive_malloc(sizeof *change);
+    *change = (struct change){.request = request, .member = wanted->member.id};
+    queen_change(node->queen, wanted, on_changed, change);
 }
 
 /* The member in the path, by id or address. UNKNOWN_ID if this queen does not know it: the leader decides. */
@@ -65,12 +59,10 @@ static raft_id find_member(struct hive_request *request, const struct node *node
     raft_id id = members_parse_id(name);
     if (id)
         return id;
-    struct raft_configuration *members = hive_malloc(sizeof *members);
-    queen_members(node->queen, members, NULL);
-    const struct raft_member *member = raft_configuration_find_address(members, name);
-    id = member ? member->id : UNKNOWN_ID;
-    free(members);
-    return id;
+    struct raft_configuration members;
+    queen_members(node->queen, &members, NULL);
+    const struct raft_member *member = raft_configuration_find_address(&members, name);
+    return member ? member->id : UNKNOWN_ID;
 }
 
 /* ---- GET /members ---- */
@@ -80,14 +72,12 @@ void handle_list_members(struct hive_request *request, void *context)
     struct node *node = context;
     if (answer_if_drone(request, node))
         return;
-    struct raft_configuration *members = hive_calloc(2, sizeof *members), *bootstrap = members + 1;
-    struct queen_status *status = hive_malloc(sizeof *status);
+    struct raft_configuration members, bootstrap;
+    struct queen_status status;
     struct hive_buffer json = {0};
-    queen_members(node->queen, members, bootstrap);
-    queen_status(node->queen, status);
-    members_append_json(&json, node->address, status, members, bootstrap);
-    free(status);
-    free(members);
+    queen_members(node->queen, &members, &bootstrap);
+    queen_status(node->queen, &status);
+    members_append_json(&json, node->address, &status, &members, &bootstrap);
     hive_request_reply_json(request, 200, &json);
 }
 
@@ -129,21 +119,20 @@ static enum address_use check_address(const struct node *node, const struct raft
 {
     if (strcmp(member->address, node->address) == 0)
         return member->id != queen_id(node->queen) ? ADDRESS_TAKEN : ADDRESS_FREE;
-    struct queen_status *status = hive_malloc(sizeof *status);
-    queen_status(node->queen, status);
-    int64_t alive_ms = status->election_timeout_ms > ALIVE_MS ? status->election_timeout_ms : ALIVE_MS;
-    int64_t elected_ms = status->transitions[status->transition_count - 1].time_ms;
+    struct queen_status status;
+    queen_status(node->queen, &status);
+    int64_t alive_ms = status.election_timeout_ms > ALIVE_MS ? status.election_timeout_ms : ALIVE_MS;
+    int64_t elected_ms = status.transitions[status.transition_count - 1].time_ms;
     enum address_use use = ADDRESS_FREE;
-    for (size_t i = 0; i < status->peer_count && status->role == RAFT_LEADER; i++) {
-        const struct queen_peer *peer = &status->peers[i];
+    for (size_t i = 0; i < status.peer_count && status.role == RAFT_LEADER; i++) {
+        const struct queen_peer *peer = &status.peers[i];
         if (peer->id == member->id || strcmp(peer->address, member->address) != 0)
             continue;
-        if (status->now_ms - peer->last_ack_ms < alive_ms)
+        if (status.now_ms - peer->last_ack_ms < alive_ms)
             use = ADDRESS_TAKEN;
-        else if (status->now_ms - elected_ms < alive_ms)
+        else if (status.now_ms - elected_ms < alive_ms)
             use = ADDRESS_UNKNOWN;
     }
-    free(status);
     return use;
 }
 
@@ -152,15 +141,13 @@ static enum address_use check_address(const struct node *node, const struct raft
  * too old then gets no vote. */
 static bool is_too_old(struct hive_request *request, const struct node *node, const cJSON *json)
 {
-    struct raft_configuration *members = hive_malloc(sizeof *members);
+    struct raft_configuration members;
     bool is_forwarded = hive_request_query(request, "forward"), /* by another queen, maybe for a person */
         is_queen = hive_request_header(request, FAULTS_NODE_HEADER) && !is_forwarded;
     int64_t format = is_queen ? 0 : INT64_MAX;
     hive_json_int(json, "format", 0, INT64_MAX, &format, NULL);
-    queen_members(node->queen, members, NULL);
-    bool is_so = format < members->format;
-    free(members);
-    return is_so;
+    queen_members(node->queen, &members, NULL);
+    return format < members.format;
 }
 
 void handle_add_member(struct hive_request *request, void *context)
@@ -169,8 +156,8 @@ void handle_add_member(struct hive_request *request, void *context)
     struct hive_error error;
     if (answer_if_drone(request, node))
         return;
-    struct change *change = new_change(request, node, RAFT_CHANGE_ADD);
-    struct raft_member *member = &change->change.member;
+    struct raft_change change = {.type = RAFT_CHANGE_ADD};
+    struct raft_member *member = &change.member;
     cJSON *json = answer_parse_body(request, &error);
     int code = json ? parse_addition(json, member, &error) : -EINVAL;
     bool too_old = code == 0 && is_too_old(request, node, json);
@@ -178,25 +165,21 @@ void handle_add_member(struct hive_request *request, void *context)
     cJSON_Delete(json);
     if (code) {
         hive_request_reply_problem(request, 400, "bad-request", "%s", error.message);
-        free(change);
     } else if (too_old) {
         hive_request_reply_problem(request, 409, "too-old",
                                    "this queen's version cannot read the group's log, which newer versions "
                                    "have written: upgrade it, then start it again");
-        free(change);
     } else if (use == ADDRESS_UNKNOWN) {
         answer_unless_done(request,
                            &(struct queen_answer){.outcome = QUEEN_REFUSED, .refusal = RAFT_TOO_EARLY});
-        free(change);
     } else if (use == ADDRESS_TAKEN) {
         /* Otherwise the new member would replace the other one. */
         hive_request_reply_problem(
             request, 409, "address-taken",
             "another running queen has the address %s: give the new one its own (--listen or --advertise)",
             member->address);
-        free(change);
     } else {
-        start(change);
+        start(request, node, &change);
     }
 }
 
@@ -208,14 +191,13 @@ void handle_init_members(struct hive_request *request, void *context)
     struct hive_buffer json = {0};
     if (answer_if_drone(request, node))
         return;
-    struct queen_status *status = hive_malloc(sizeof *status);
-    queen_status(node->queen, status);
-    if (status->standing != RAFT_STATUS_NONE) {
-        hive_buffer_append_text(&json, "{\"formed\":true,\"reason\":null}");
-        hive_request_reply_json(request, 200, &json);
+    struct queen_status status;
+    queen_status(node->queen, &status);
+    if (status.standing != RAFT_STATUS_NONE) {
+        answer_json(request, 200, "{\"formed\":true,\"reason\":null}");
     } else if (queen_allow_forming(node->queen)) {
         hive_buffer_append_text(&json, "{\"formed\":false,\"reason\":");
-        hive_json_append_string(&json, status->reason, strlen(status->reason));
+        hive_json_append_string(&json, status.reason, strlen(status.reason));
         hive_buffer_append_text(&json, "}");
         hive_request_reply_json(request, 200, &json);
     } else {
@@ -223,7 +205,6 @@ void handle_init_members(struct hive_request *request, void *context)
                                    "this queen waits for an existing cluster, as it has --standby or that "
                                    "cluster's certificates: it forms no new one");
     }
-    free(status);
 }
 
 /* ---- POST /members/ID/promote, DELETE /members/ID ---- */
@@ -232,9 +213,7 @@ static void change_named(struct hive_request *request, struct node *node, enum r
 {
     if (answer_if_drone(request, node))
         return;
-    struct change *change = new_change(request, node, type);
-    change->change.member.id = find_member(request, node);
-    start(change);
+    start(request, node, &(struct raft_change){.type = type, .member.id = find_member(request, node)});
 }
 
 void handle_promote_member(struct hive_request *request, void *context)
@@ -271,11 +250,9 @@ void handle_transfer_leadership(struct hive_request *request, void *context)
         return;
     bool is_best = strcmp(hive_request_segment(request, 0, NULL), BEST) == 0;
     raft_id to = is_best ? 0 : find_member(request, node);
-    struct queen_status *status = hive_malloc(sizeof *status);
-    queen_status(node->queen, status);
-    if (to == status->id) /* succeeds if it is already leader, so that the request can be repeated */
+    /* This succeeds if the queen is already leader, so that the request can be repeated. */
+    if (to == queen_id(node->queen))
         queen_read(node->queen, false, on_transferred, request);
     else
         queen_transfer(node->queen, to, on_transferred, request);
-    free(status);
 }

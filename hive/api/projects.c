@@ -13,6 +13,7 @@
 #include "queen/sweeper.h"
 #include "scheduler/controller.h"
 #include "security/seal.h"
+#include "state/bytes.h"
 
 #define BYTES_TYPE "application/octet-stream"
 
@@ -35,8 +36,7 @@ char *projects_print_spec(const cJSON *spec)
 
 static struct fsm_bytes id_of(const struct hive_request *request)
 {
-    const char *id = hive_request_segment(request, 0, NULL);
-    return (struct fsm_bytes){id, strlen(id)};
+    return fsm_bytes_of(hive_request_segment(request, 0, NULL));
 }
 
 static void answer_unknown(struct hive_request *request)

@@ -15,9 +15,8 @@ static void answer_without_reply(struct hive_request *request, enum queen_outcom
     const char *why = outcome == QUEEN_STOPPING ? "is stopping"
                       : outcome == QUEEN_BUSY   ? "is busy with another snapshot"
                                                 : "has been waiting for its disk for too long";
-    hive_request_set_header(request, "Retry-After", "1");
-    hive_request_reply_problem(request, 503, outcome == QUEEN_STOPPING ? "stopping" : "busy",
-                               "this queen %s: try again, or use another one", why);
+    answer_unavailable(request, outcome == QUEEN_STOPPING ? "stopping" : "busy",
+                       "this queen %s: try again, or use another one", why);
 }
 
 static void on_reply(enum queen_outcome outcome, const struct raft_message *reply, void *context)

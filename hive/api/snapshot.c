@@ -95,11 +95,9 @@ static void on_caught_up(struct hive_request *request, const struct catch_up_res
     } else if (result->outcome == CATCH_UP_NO_INDEX) {
         answer_unless_done(request, &(struct queen_answer){.outcome = QUEEN_UNCONFIRMED});
     } else {
-        hive_request_set_header(request, "Retry-After", "1");
-        hive_request_reply_problem(
-            request, 503, "no-quorum",
-            "this queen is behind the leader and has not caught up in time: try again, "
-            "or use another queen");
+        answer_unavailable(request, "no-quorum",
+                           "this queen is behind the leader and has not caught up in time: try again, "
+                           "or use another queen");
     }
 }
 

@@ -256,12 +256,6 @@ static void append_event(const struct fsm_task_event *event, void *context)
     free(detail);
 }
 
-/* A request to read tasks. */
-struct reading {
-    struct hive_request *request;
-    const struct node *node;
-};
-
 static bool lacks_instances(const struct fsm_task *task)
 {
     return task->state == FSM_TASK_SERVICE && task->instances < task->replicas;
@@ -362,11 +356,15 @@ static bool add_task(const struct fsm_task *task, void *context)
     return true;
 }
 
-static void list_tasks(struct hive_request *request, const struct node *node, const struct fsm *fsm,
-                       const struct answer_clock *clock)
+static void on_list(const struct queen_answer *answer, void *request)
 {
-    struct page page = {
-        .node = node, .fsm = fsm, .clock = *clock, .name = hive_request_query(request, "name")};
+    if (answer_unless_done(request, answer))
+        return;
+    const struct node *node = hive_request_context(request);
+    struct page page = {.node = node,
+                        .fsm = answer->fsm,
+                        .clock = answer_clock(node),
+                        .name = hive_request_query(request, "name")};
     bool is_unfinished = false;
     if (!answer_limit(request, &page.left) || !answer_flag(request, "unfinished", &is_unfinished))
         return;
@@ -383,26 +381,17 @@ static void list_tasks(struct hive_request *request, const struct node *node, co
                                    "stopped, lost, service or scheduled");
         return;
     }
-    hive_buffer_format(&page.json, "{\"now_ms\":%" PRId64 ",\"tasks\":[", clock->now_ms);
+    hive_buffer_format(&page.json, "{\"now_ms\":%" PRId64 ",\"tasks\":[", page.clock.now_ms);
     if (is_unfinished)
-        fsm_task_each_unfinished(fsm, add_task, &page);
+        fsm_task_each_unfinished(page.fsm, add_task, &page);
     else
-        fsm_task_each(fsm, page.after, add_task, &page);
+        fsm_task_each(page.fsm, page.after, add_task, &page);
     char next[HIVE_ID_BYTES];
     fsm_task_id(page.last, next);
     hive_buffer_append_text(&page.json, "]");
     json_append_text_or_null(&page.json, "next", page.has_more ? next : NULL);
     hive_buffer_append_text(&page.json, "}");
     hive_request_reply_json(request, 200, &page.json);
-}
-
-static void on_list(const struct queen_answer *answer, void *context)
-{
-    struct reading *reading = context;
-    struct answer_clock clock = answer_clock(reading->node);
-    if (!answer_unless_done(reading->request, answer))
-        list_tasks(reading->request, reading->node, answer->fsm, &clock);
-    free(reading);
 }
 
 static void append_revisions(struct hive_buffer *json, const struct fsm_task *service,
@@ -464,28 +453,17 @@ static void show_task(struct hive_request *request, const struct node *node, con
     hive_request_reply_json(request, 200, &json);
 }
 
-static void on_get(const struct queen_answer *answer, void *context)
+static void on_get(const struct queen_answer *answer, void *request)
 {
-    struct reading *reading = context;
-    struct answer_clock clock = answer_clock(reading->node);
-    if (!answer_unless_done(reading->request, answer))
-        show_task(reading->request, reading->node, answer->fsm, &clock);
-    free(reading);
-}
-
-static void read_tasks(struct hive_request *request, const struct node *node, queen_done *done)
-{
-    bool stale;
-    if (answer_if_drone(request, node) || !answer_reads_stale(request, &stale))
-        return;
-    struct reading *reading = hive_malloc(sizeof *reading);
-    *reading = (struct reading){.request = request, .node = node};
-    answer_read(request, node, stale, done, reading);
+    const struct node *node = hive_request_context(request);
+    struct answer_clock clock = answer_clock(node);
+    if (!answer_unless_done(request, answer))
+        show_task(request, node, answer->fsm, &clock);
 }
 
 void handle_list_tasks(struct hive_request *request, void *context)
 {
-    read_tasks(request, context, on_list);
+    answer_from_state(request, context, on_list);
 }
 
 void handle_get_task(struct hive_request *request, void *context)
@@ -494,5 +472,5 @@ void handle_get_task(struct hive_request *request, void *context)
     if (node->drone)
         drone_tasks_get(request, node);
     else
-        read_tasks(request, node, on_get);
+        answer_from_state(request, node, on_get);
 }

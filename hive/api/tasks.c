@@ -19,6 +19,7 @@
 #include "hive/memory.h"
 #include "scheduler/controller.h"
 #include "scheduler/policy.h"
+#include "state/bytes.h"
 
 static void answer_tasks_full(struct hive_request *request, const struct fsm_result *result)
 {
@@ -81,8 +82,8 @@ static int parse_schedule(const cJSON *json, struct fsm_command *command, struct
                               "the runs of a \"schedule\" must end: it can have neither \"replicas\" nor the "
                               "\"restart\" \"always\"");
     command->type = FSM_SCHEDULE_CREATE;
-    command->cron = (struct fsm_bytes){.data = cron, .size = strlen(cron)};
-    command->zone = (struct fsm_bytes){.data = zone, .size = strlen(zone)};
+    command->cron = fsm_bytes_of(cron);
+    command->zone = fsm_bytes_of(zone);
     return 0;
 }
 
@@ -119,8 +120,8 @@ static int parse_work(cJSON *json, struct fsm_command *command, char **spec, str
             command->restart = FSM_RESTART_ALWAYS; /* the number of instances is to be kept */
         *spec = projects_print_spec(work);         /* a repetition may have its fields in another order */
         command->type = FSM_TASK_CREATE;
-        command->kind = (struct fsm_bytes){.data = program->name, .size = strlen(program->name)};
-        command->spec = (struct fsm_bytes){.data = *spec, .size = strlen(*spec)};
+        command->kind = fsm_bytes_of(program->name);
+        command->spec = fsm_bytes_of(*spec);
         return command->spec.size <= HIVE_TASK_TEXT_BYTES
                    ? parse_schedule(json, command, error)
                    : hive_error_set(error, -EINVAL, "\"%s\" must have at most %d bytes; it has %zu",
@@ -154,7 +155,7 @@ static int parse_task(cJSON *json, struct fsm_command *command, char **spec, str
         return hive_error_set(error, -EINVAL, "a task with a \"schedule\" needs a \"name\"");
     if (fsm_task_number(name))
         return hive_error_set(error, -EINVAL, "\"name\" must not look like the id of a task: %s", name);
-    command->name = (struct fsm_bytes){.data = name, .size = strlen(name)};
+    command->name = fsm_bytes_of(name);
     return 0;
 }
 
@@ -405,21 +406,15 @@ void handle_rollback_task(struct hive_request *request, void *context)
 void handle_scale_task(struct hive_request *request, void *context)
 {
     struct node *node = context;
-    const char *id = hive_request_segment(request, 0, NULL);
-    struct fsm_command command = {.type = FSM_TASK_SCALE, .task = fsm_task_number(id)};
     struct hive_error error;
     int64_t replicas = 0;
     if (answer_if_drone(request, node))
         return;
     cJSON *json = answer_parse_body(request, &error);
-    if (!json || hive_json_int(json, "replicas", 0, HIVE_REPLICAS, &replicas, &error)) {
+    if (!json || hive_json_int(json, "replicas", 0, HIVE_REPLICAS, &replicas, &error))
         hive_request_reply_problem(request, 400, "bad-request", "%s", error.message);
-    } else if (command.task == 0) {
-        hive_request_reply_problem(request, 404, "not-found", "\"%.40s\" is not the id of a task", id);
-    } else if (answer_idempotency_key(request, &command.idempotency_key)) {
-        command.replicas = (uint32_t)replicas;
-        queen_propose(node->queen, &command, on_changed, request);
-    }
+    else
+        propose(request, node, (struct fsm_command){.type = FSM_TASK_SCALE, .replicas = (uint32_t)replicas});
     cJSON_Delete(json);
 }
 

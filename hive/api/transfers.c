@@ -102,7 +102,6 @@ void handle_cancel_transfer(struct hive_request *request, void *context)
 
 void handle_delete_copy(struct hive_request *request, void *context)
 {
-    static const char done[] = "{\"result\":\"OK\"}";
     const char *directory = hive_request_segment(request, 0, NULL);
     struct transfers *transfers = find_all(request, context);
     struct hive_error error;
@@ -119,7 +118,7 @@ void handle_delete_copy(struct hive_request *request, void *context)
     else if (transfers_delete_copy(transfers, directory, &error))
         reply_conflict(request, &error);
     else
-        hive_request_reply(request, 200, "application/json", done, sizeof done - 1);
+        answer_json(request, 200, "{\"result\":\"OK\"}");
 }
 
 /* ---- archives ---- */

@@ -12,6 +12,8 @@ struct txn {
     struct hive_request *request;
     /* For struct fsm_command. */
     struct hive_buffer compare, success, failure;
+    /* Whether an operation in either list changes a key, reads a key, or needs a new lease. */
+    bool has_change, has_read, has_new_lease;
 };
 
 static void free_txn(struct txn *txn)
@@ -230,13 +232,15 @@ static struct fsm_command command_of(const struct txn *txn)
                                 .failure = bytes_in(&txn->failure)};
 }
 
-static bool has_new_lease(struct fsm_bytes operations)
+/* Records in the transaction what its `operations` may do. */
+static void note_operations(struct txn *txn, struct fsm_bytes operations)
 {
     struct fsm_command step;
-    while (fsm_list_next(&operations, &step))
-        if (step.ttl_ms)
-            return true;
-    return false;
+    while (fsm_list_next(&operations, &step)) {
+        txn->has_change |= step.type != FSM_KV_GET;
+        txn->has_read |= step.type == FSM_KV_GET;
+        txn->has_new_lease |= step.ttl_ms > 0;
+    }
 }
 
 static void on_applied(const struct queen_answer *answer, void *context)
@@ -251,29 +255,11 @@ static void on_applied(const struct queen_answer *answer, void *context)
         else
             answer_full(
                 txn->request, HIVE_TXN_RESULT_BYTES,
-                has_new_lease(command.success) || has_new_lease(command.failure)
+                txn->has_new_lease
                     ? "bytes can be read at once: read fewer or smaller values; or there are too many leases"
                     : "bytes can be read at once: read fewer or smaller values");
     }
     free_txn(txn);
-}
-
-static bool has_change(struct fsm_bytes operations)
-{
-    struct fsm_command step;
-    while (fsm_list_next(&operations, &step))
-        if (step.type != FSM_KV_GET)
-            return true;
-    return false;
-}
-
-static bool has_read(struct fsm_bytes operations)
-{
-    struct fsm_command step;
-    while (fsm_list_next(&operations, &step))
-        if (step.type == FSM_KV_GET)
-            return true;
-    return false;
 }
 
 void handle_txn(struct hive_request *request, void *context)
@@ -294,16 +280,17 @@ void handle_txn(struct hive_request *request, void *context)
         return;
     }
     struct fsm_command command = command_of(txn);
+    note_operations(txn, command.success);
+    note_operations(txn, command.failure);
     /* Without a change in either list, a repetition can read again, and the values need not be kept for it.
      * If there is one, the result is kept even if nothing was changed: a late copy of the request must not
      * change anything after the client was told so. */
-    if (has_change(command.success) || has_change(command.failure))
+    if (txn->has_change)
         command.idempotency_key = key;
-    bool needs_lease = has_new_lease(command.success) || has_new_lease(command.failure);
     if (answer_if_crowded(request, FSM_TXN, command.idempotency_key) ||
-        (needs_lease && answer_if_too_many_leases(request)))
+        (txn->has_new_lease && answer_if_too_many_leases(request)))
         free_txn(txn);
-    else if (has_read(command.success) || has_read(command.failure))
+    else if (txn->has_read)
         answer_propose_reading(request, node, &command, on_applied, txn);
     else
         queen_propose(node->queen, &command, on_applied, txn);

@@ -223,13 +223,11 @@ static bool take_place(struct hive_request *request, struct queen *queen)
             request_exempt(request);
         return true;
     }
-    hive_request_set_header(request, "Retry-After", "1");
-    hive_request_reply_problem(request, 503, "busy",
-                               "this queen already has %d watchers%s: use another queen, or try again later",
-                               most,
-                               !has_token             ? ", the limit for clients without the cluster's token"
-                               : most < HIVE_WATCHERS ? ", as many as its limit of open files allows"
-                                                      : "");
+    answer_unavailable(request, "busy",
+                       "this queen already has %d watchers%s: use another queen, or try again later", most,
+                       !has_token             ? ", the limit for clients without the cluster's token"
+                       : most < HIVE_WATCHERS ? ", as many as its limit of open files allows"
+                                              : "");
     return false;
 }
 
@@ -270,8 +268,7 @@ static void refuse(struct hive_request *request, const char *type, const char *w
 {
     if (answer_if_removed(request))
         return;
-    hive_request_set_header(request, "Retry-After", "1");
-    hive_request_reply_problem(request, 503, type, "this queen %s: try again, or watch another one", why);
+    answer_unavailable(request, type, "this queen %s: try again, or watch another one", why);
 }
 
 static void on_caught_up(struct hive_request *request, const struct catch_up_result *result)
