@@ -15,16 +15,15 @@
 #include "start/start.h"
 #include "start/top_verb.h"
 #include "verbs/client.h"
-#include "verbs/load_verb.h"
 #include "verbs/verbs.h"
 
 #define NODE_VERB(verb)                                                                                      \
     .name = verb, .synopsis = "NODE...", .options = verb_options, .arguments_min = 1, .arguments_max = -1,   \
-    .run = node_run, .completion = "target"
+    .run = verb_run, .completion = "target"
 
 #define LINK_VERB(verb, words, count)                                                                        \
     .name = verb, .synopsis = words, .options = link_options, .arguments_min = count,                        \
-    .arguments_max = count, .run = link_run, .completion = "target"
+    .arguments_max = count, .run = verb_run, .completion = "target"
 
 #define TARGETS                                                                                              \
     "NODE is a node's name, or one of: leader, follower (any healthy voting follower), random (any node "    \
@@ -51,7 +50,7 @@ static const struct hive_command verbs[] = {
      .arguments_min = 1,
      .arguments_max = 2,
      .examples = "launcher add queen 2\n    Grow from 5 to 7 queens, to survive three failures\n",
-     .run = add_run},
+     .run = verb_run},
     {.name = "attach",
      .summary = "Follow a node's log, or bring a background cluster into this terminal",
      .synopsis = "[NODE]",
@@ -60,7 +59,7 @@ static const struct hive_command verbs[] = {
                     "started here; Ctrl-C or closing the terminal ends the cluster.",
      .options = attach_options,
      .arguments_max = 1,
-     .run = attach_run,
+     .run = verb_run,
      .completion = "node"},
     {.name = "chaos",
      .summary = "Inject random faults under load, and check that no promise was broken",
@@ -129,21 +128,21 @@ static const struct hive_command verbs[] = {
      .description = "They are those of 'launcher run', as commands for the shell.",
      .options = show_options,
      .examples = "eval \"$(launcher env)\"\n    Use the cluster from this shell\n",
-     .run = env_run},
+     .run = verb_run},
     {.name = "events",
      .summary =
          "Show what happened, merged from all queens: votes, elections, and what was done to nodes and links",
      .synopsis = "",
      .description = "Queens remember some hundred events, but only until they are restarted.",
      .options = show_options,
-     .run = events_run},
+     .run = verb_run},
     {.name = "heal",
      .summary = "Remove faults from links",
      .synopsis = "[A [B]]",
      .description = "Without A and B: from all links. With A only: from all links of A.",
      .options = verb_options,
      .arguments_max = 2,
-     .run = heal_run,
+     .run = verb_run,
      .completion = "target"},
     {NODE_VERB("kill"), .summary = "Kill nodes (SIGKILL)",
      .description = "The node cannot shut down cleanly, and stays down until it is restarted. " MANY_TARGETS,
@@ -166,7 +165,7 @@ static const struct hive_command verbs[] = {
      .summary = "Show the faults on links between nodes",
      .synopsis = "",
      .options = show_options,
-     .run = links_run},
+     .run = verb_run},
     {.name = "load",
      .summary = "Write to the cluster at a steady rate, and measure what a client sees",
      .synopsis = "[off|light|heavy|RATE]",
@@ -177,7 +176,7 @@ static const struct hive_command verbs[] = {
      .options = verb_options,
      .arguments_max = 1,
      .examples = "launcher load heavy && launcher pause follower\n    Watch it fall behind in hivetop\n",
-     .run = load_run},
+     .run = verb_run},
     {.name = "logs",
      .summary = "Show the logs of all nodes, merged by time",
      .synopsis = "[NODE...]",
@@ -187,7 +186,7 @@ static const struct hive_command verbs[] = {
      .arguments_max = -1,
      .examples = "launcher logs -f\n    Follow all logs\nlauncher logs q1 q2 --since 1m\n    The last minute "
                  "of two queens\n",
-     .run = logs_run,
+     .run = verb_run,
      .completion = "node"},
     {LINK_VERB("lose", "A B PERCENT", 3), .summary = "Drop a percentage of the packets between two nodes",
      .description = "Each packet is lost with this probability, and sent again as TCP would: after 200 ms, "
@@ -204,7 +203,7 @@ static const struct hive_command verbs[] = {
      .arguments_max = 1,
      .examples = "launcher partition q1,q2\n    Of five queens, the other three elect a leader\nlauncher "
                  "partition leader,d1\n    A deposed leader, and a drone that follows it\n",
-     .run = link_run,
+     .run = verb_run,
      .completion = "target"},
     {NODE_VERB("pause"), .summary = "Pause nodes (SIGSTOP)",
      .description = "To the other nodes, a paused node looks unreachable: its connections stay open, but it "
@@ -218,14 +217,14 @@ static const struct hive_command verbs[] = {
                     "hosts (--hosts) is not removed: its directories are printed.",
      .options = prune_options,
      .arguments_max = -1,
-     .run = prune_run,
+     .run = verb_run,
      .completion = "cluster"},
     {.name = "ps",
      .known_as = "list",
      .summary = "List all clusters: running, ended, or with a dead launcher",
      .synopsis = "",
      .options = ps_options,
-     .run = ps_run},
+     .run = verb_run},
     {.name = "remove",
      .summary = "Permanently remove a node from a running cluster",
      .synopsis = "NODE",
@@ -236,7 +235,7 @@ static const struct hive_command verbs[] = {
      .options = force_options,
      .arguments_min = 1,
      .arguments_max = 1,
-     .run = remove_run,
+     .run = verb_run,
      .completion = "target"},
     {NODE_VERB("restart"), .summary = "Restart nodes, or start those that are down",
      .description = "A node keeps its address and data. " MANY_TARGETS},
@@ -276,7 +275,7 @@ static const struct hive_command verbs[] = {
      .examples =
          "launcher slow && launcher pause leader\n    Watch an election in hivetop\nlauncher slow off\n    "
          "Return to normal speed\n",
-     .run = slow_run},
+     .run = verb_run},
     {.name = "split-vote",
      .summary = "Make an election fail on purpose: all queens ask for votes at the same moment",
      .synopsis = "",
@@ -285,7 +284,7 @@ static const struct hive_command verbs[] = {
          "itself, and nobody wins. After that, timeouts are random again, and somebody does. Then the old "
          "leader is resumed. Runs in slow motion, so that it can be watched in hivetop.",
      .options = verb_options,
-     .run = split_vote_run},
+     .run = verb_run},
     {.name = "start",
      .known_as = "up create",
      .summary = "Start a cluster, as without a verb",
@@ -299,7 +298,7 @@ static const struct hive_command verbs[] = {
      .description = "Also works on a cluster that has ended or whose launcher died: it then shows the last "
                     "known state of each node, and exits with status 3.",
      .options = status_options,
-     .run = status_run},
+     .run = verb_run},
     {.name = "stop",
      .summary = "Stop a node or the whole cluster",
      .synopsis = "[NODE]",
@@ -312,7 +311,7 @@ static const struct hive_command verbs[] = {
      .examples =
          "launcher stop d1\n    Stop one drone\nlauncher stop --cluster lab\n    End the cluster named lab\n",
      .completion = "target",
-     .run = stop_run},
+     .run = verb_run},
     {.name = "top",
      .known_as = "dashboard watch",
      .summary = "Show the cluster in hivetop; if none is running, start one",
@@ -326,7 +325,7 @@ static const struct hive_command verbs[] = {
      .description = "Without NODE: to any follower.",
      .options = verb_options,
      .arguments_max = 1,
-     .run = transfer_run,
+     .run = verb_run,
      .completion = "target"},
     {.name = "wipe",
      .summary = "Stop a node, delete its data, and start it again",
@@ -336,7 +335,7 @@ static const struct hive_command verbs[] = {
      .options = force_options,
      .arguments_min = 1,
      .arguments_max = 1,
-     .run = node_run,
+     .run = verb_run,
      .completion = "target"},
     {.name = "why",
      .summary = "Explain the last election: what led to it, and who voted for whom",
@@ -348,7 +347,7 @@ static const struct hive_command verbs[] = {
      .options = why_options,
      .arguments_max = 1,
      .examples = "launcher kill leader && launcher why\n    Why there is a new leader\n",
-     .run = why_run},
+     .run = verb_run},
     {0},
 };
 

@@ -167,25 +167,22 @@ static void warn_if_outdated(const char *directory)
             directory);
 }
 
-int status_run(const struct hive_command *command, int argc, char **argv)
+int status_run(struct verb *verb)
 {
-    struct verb verb;
-    int status;
-    if (verb_begin(&verb, command, argc, argv, NEEDS_CLUSTER, &status)) {
-        enum hive_node_state *was = hive_calloc(verb.cluster_file.node_count, sizeof *was);
-        if (!hive_cluster_file_is_running(&verb.cluster_file))
-            status = HIVE_EXIT_UNAVAILABLE;
-        correct_states(&verb.cluster_file, was);
-        struct survey queens = {0};
-        if (status == HIVE_EXIT_OK && !hive_cluster_file_trust(&verb.cluster_file, NULL))
-            queens = cluster_status_start(&verb.cluster_file, NULL);
-        survey_wait(&queens);
-        (verb.is_json ? print_status_json : print_status)(&verb.cluster_file, was, survey_leader(&queens));
-        survey_finish(&queens);
-        warn_if_outdated(verb.cluster_file.directory);
-        free(was);
-    }
-    return verb_finish(&verb, status);
+    int status = HIVE_EXIT_OK;
+    enum hive_node_state *was = hive_calloc(verb->cluster_file.node_count, sizeof *was);
+    if (!hive_cluster_file_is_running(&verb->cluster_file))
+        status = HIVE_EXIT_UNAVAILABLE;
+    correct_states(&verb->cluster_file, was);
+    struct survey queens = {0};
+    if (status == HIVE_EXIT_OK && !hive_cluster_file_trust(&verb->cluster_file, NULL))
+        queens = cluster_status_start(&verb->cluster_file, NULL);
+    survey_wait(&queens);
+    (verb->is_json ? print_status_json : print_status)(&verb->cluster_file, was, survey_leader(&queens));
+    survey_finish(&queens);
+    warn_if_outdated(verb->cluster_file.directory);
+    free(was);
+    return status;
 }
 
 /* ---- ps ---- */
@@ -324,24 +321,20 @@ static void print_clusters(const struct ps_row *rows, size_t count, bool is_json
     hive_buffer_finish(&json);
 }
 
-int ps_run(const struct hive_command *command, int argc, char **argv)
+int ps_run(struct verb *verb)
 {
-    struct verb verb;
     struct hive_error error = {0};
     char **names = NULL;
     size_t count = 0;
-    int status;
-    if (!verb_begin(&verb, command, argc, argv, NEEDS_NO_CLUSTER, &status))
-        return verb_finish(&verb, status);
     if (hive_cluster_file_names(&names, &count, &error))
-        return verb_finish(&verb, hive_options_fail(HIVE_EXIT_FAILED, &error));
+        return hive_options_fail(HIVE_EXIT_FAILED, &error);
     struct hive_http_client *client = hive_http_client_create();
     struct ps_row *rows = hive_calloc(count, sizeof *rows);
     for (size_t i = 0; i < count; i++)
         read_cluster(&rows[i], names[i], client);
     for (size_t i = 0; i < count; i++)
         read_leader(&rows[i]);
-    print_clusters(rows, count, verb.is_json);
+    print_clusters(rows, count, verb->is_json);
     for (size_t i = 0; i < count; i++) {
         free(rows[i].directory);
         free(names[i]);
@@ -349,7 +342,7 @@ int ps_run(const struct hive_command *command, int argc, char **argv)
     hive_http_client_destroy(client);
     free(rows);
     free(names);
-    return verb_finish(&verb, status);
+    return HIVE_EXIT_OK;
 }
 
 /* ---- prune ---- */
@@ -500,23 +493,20 @@ static enum hive_exit remove_all(const struct candidates *candidates)
     return status;
 }
 
-int prune_run(const struct hive_command *command, int argc, char **argv)
+int prune_run(struct verb *verb)
 {
-    struct verb verb;
     struct candidates candidates = {0};
-    int status;
-    if (!verb_begin(&verb, command, argc, argv, NEEDS_NO_CLUSTER, &status))
-        return verb_finish(&verb, status);
-    for (size_t i = 0; i < verb.words.count && status == HIVE_EXIT_OK; i++)
-        status = (int)add_named(&candidates, verb.words.items[i]);
-    if (status == HIVE_EXIT_OK && verb.words.count == 0)
-        status = (int)add_all(&candidates, verb.has_all);
-    if (status == HIVE_EXIT_OK && candidates.kept > 0 && !verb.is_sure)
+    int status = HIVE_EXIT_OK;
+    for (size_t i = 0; i < verb->words.count && status == HIVE_EXIT_OK; i++)
+        status = (int)add_named(&candidates, verb->words.items[i]);
+    if (status == HIVE_EXIT_OK && verb->words.count == 0)
+        status = (int)add_all(&candidates, verb->has_all);
+    if (status == HIVE_EXIT_OK && candidates.kept > 0 && !verb->is_sure)
         status = (int)confirm(&candidates);
     if (status == HIVE_EXIT_OK)
         status = (int)remove_all(&candidates);
     for (size_t i = 0; i < candidates.count; i++)
         hive_cluster_file_finish(&candidates.items[i]);
     free(candidates.items);
-    return verb_finish(&verb, status);
+    return status;
 }

@@ -29,19 +29,15 @@ static void print_variables(char **variables, bool is_json)
     free(text);
 }
 
-int env_run(const struct hive_command *command, int argc, char **argv)
+int env_run(struct verb *verb)
 {
-    struct verb verb;
     struct hive_target target;
     struct hive_error error;
-    int status;
-    if (!verb_begin(&verb, command, argc, argv, NEEDS_RUNNING_CLUSTER, &status))
-        return verb_finish(&verb, status);
-    if (hive_target_find(NULL, verb.cluster_file.name, &target, &error))
-        return verb_finish(&verb, hive_options_fail(HIVE_EXIT_UNAVAILABLE, &error));
-    char **variables = environment_of(&verb.cluster_file, &target);
-    print_variables(variables, verb.is_json);
+    if (hive_target_find(NULL, verb->cluster_file.name, &target, &error))
+        return hive_options_fail(HIVE_EXIT_UNAVAILABLE, &error);
+    char **variables = environment_of(&verb->cluster_file, &target);
+    print_variables(variables, verb->is_json);
     words_free(variables);
     hive_target_finish(&target);
-    return verb_finish(&verb, status);
+    return HIVE_EXIT_OK;
 }

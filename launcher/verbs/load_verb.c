@@ -41,22 +41,18 @@ static int parse_rate(const char *text, int64_t *rate, struct hive_error *error)
     return 0;
 }
 
-int load_run(const struct hive_command *command, int argc, char **argv)
+int load_run(struct verb *verb)
 {
     struct control_request request = {.verb = CONTROL_LOAD, .number = LOAD_LIGHT};
     struct hive_error error;
-    struct verb verb;
-    int status;
-    if (!verb_begin(&verb, command, argc, argv, NEEDS_RUNNING_CLUSTER, &status))
-        return verb_finish(&verb, status);
-    if (verb.words.count && parse_rate(verb.words.items[0], &request.number, &error))
-        return verb_finish(&verb, hive_options_usage_error(command, &error));
-    status = (int)control_send(&verb.cluster_file, &request, NULL, &error);
+    if (verb->words.count && parse_rate(verb->words.items[0], &request.number, &error))
+        return hive_options_usage_error(verb->command, &error);
+    int status = (int)control_send(&verb->cluster_file, &request, NULL, &error);
     if (status != HIVE_EXIT_OK)
         hive_options_print_error(&error);
-    else if (!verb.is_quiet && request.number)
+    else if (!verb->is_quiet && request.number)
         printf("the load is %" PRId64 " writes/s: see hivetop, or 'launcher status'\n", request.number);
-    else if (!verb.is_quiet)
+    else if (!verb->is_quiet)
         puts("the load is off");
-    return verb_finish(&verb, status);
+    return status;
 }

@@ -4,9 +4,9 @@
 
 #include "client/load.h"
 #include "hive/cluster_file.h"
-#include "hive/options.h"
+#include "verbs/verbs.h"
 
-int load_run(const struct hive_command *command, int argc, char **argv);
+int load_run(struct verb *verb);
 
 /* Returns the latest figures of the cluster's write load, or zeros if the cluster does not run. */
 struct load_figures load_of(const struct hive_cluster_file *cluster_file);

@@ -54,28 +54,24 @@ static void follow_logs(const struct verb *verb, struct log_set *set, struct log
         fprintf(stderr, "launcher: %s has ended\n", verb->cluster_file.name);
 }
 
-int logs_run(const struct hive_command *command, int argc, char **argv)
+int logs_run(struct verb *verb)
 {
-    struct verb verb;
     struct log_set set;
     struct log_print print;
-    int status;
-    if (!verb_begin(&verb, command, argc, argv, NEEDS_CLUSTER, &status))
-        return verb_finish(&verb, status);
-    log_print_init(&print, true, verb.since_ms ? hive_clock_unix_ms() - verb.since_ms : 0);
-    log_set_init(&set, &verb.cluster_file, &verb.words);
-    status = (int)check_names(&verb, &set);
+    log_print_init(&print, true, verb->since_ms ? hive_clock_unix_ms() - verb->since_ms : 0);
+    log_set_init(&set, &verb->cluster_file, &verb->words);
+    int status = (int)check_names(verb, &set);
     if (status == HIVE_EXIT_OK) {
-        if (verb.lines == VERB_ALL_LINES && verb.does_follow && !verb.since_ms)
-            verb.lines = LINES_DEFAULT;
-        if (verb.lines != VERB_ALL_LINES)
-            log_set_seek_end(&set, (size_t)verb.lines);
-        log_print_all(&print, &set, !verb.does_follow);
-        if (verb.does_follow)
-            follow_logs(&verb, &set, &print);
+        if (verb->lines == VERB_ALL_LINES && verb->does_follow && !verb->since_ms)
+            verb->lines = LINES_DEFAULT;
+        if (verb->lines != VERB_ALL_LINES)
+            log_set_seek_end(&set, (size_t)verb->lines);
+        log_print_all(&print, &set, !verb->does_follow);
+        if (verb->does_follow)
+            follow_logs(verb, &set, &print);
     }
     log_set_finish(&set);
-    return verb_finish(&verb, status);
+    return status;
 }
 
 /* ---- attach ---- */
@@ -155,26 +151,19 @@ static bool is_in_background(const struct hive_cluster_file *cluster_file)
     return bytes < 0 || strstr(output, "/logs/launcher.log");
 }
 
-int attach_run(const struct hive_command *command, int argc, char **argv)
+int attach_run(struct verb *verb)
 {
-    struct verb verb;
-    int status;
-    if (verb_begin(&verb, command, argc, argv, NEEDS_CLUSTER, &status)) {
-        if (!hive_cluster_file_is_running(&verb.cluster_file)) {
-            fprintf(stderr,
-                    "launcher: cluster %s is not running: 'launcher logs --cluster %s' shows its logs\n",
-                    verb.cluster_file.name, verb.cluster_file.name);
-            status = HIVE_EXIT_UNAVAILABLE;
-        } else if (!verb.words.count && !is_in_background(&verb.cluster_file)) {
-            fprintf(stderr,
-                    "launcher: cluster %s runs in the foreground of another terminal or script: "
-                    "'launcher logs -f' follows its nodes\n",
-                    verb.cluster_file.name);
-            status = HIVE_EXIT_CONFLICT;
-        } else {
-            status =
-                verb.words.count ? (int)attach_node(&verb) : foreground_run(&verb.cluster_file, verb.lines);
-        }
+    if (!hive_cluster_file_is_running(&verb->cluster_file)) {
+        fprintf(stderr, "launcher: cluster %s is not running: 'launcher logs --cluster %s' shows its logs\n",
+                verb->cluster_file.name, verb->cluster_file.name);
+        return HIVE_EXIT_UNAVAILABLE;
     }
-    return verb_finish(&verb, status);
+    if (!verb->words.count && !is_in_background(&verb->cluster_file)) {
+        fprintf(stderr,
+                "launcher: cluster %s runs in the foreground of another terminal or script: "
+                "'launcher logs -f' follows its nodes\n",
+                verb->cluster_file.name);
+        return HIVE_EXIT_CONFLICT;
+    }
+    return verb->words.count ? (int)attach_node(verb) : foreground_run(&verb->cluster_file, verb->lines);
 }

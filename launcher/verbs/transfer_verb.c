@@ -62,14 +62,11 @@ static int transfer(const struct hive_cluster_file *file, const struct survey *s
     return HIVE_EXIT_OK;
 }
 
-int transfer_run(const struct hive_command *command, int argc, char **argv)
+int transfer_run(struct verb *verb)
 {
-    struct verb verb;
-    int status;
-    if (verb_begin(&verb, command, argc, argv, NEEDS_RUNNING_CLUSTER, &status)) {
-        struct survey members = await_leader(&verb.cluster_file);
-        status = transfer(&verb.cluster_file, &members, verb.words.count ? verb.words.items[0] : "follower");
-        survey_finish(&members);
-    }
-    return verb_finish(&verb, status);
+    struct survey members = await_leader(&verb->cluster_file);
+    int status =
+        transfer(&verb->cluster_file, &members, verb->words.count ? verb->words.items[0] : "follower");
+    survey_finish(&members);
+    return status;
 }

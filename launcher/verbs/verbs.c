@@ -1,6 +1,7 @@
 /* What verbs have in common, and those that change a running cluster: they send a request to its launcher. */
 #include "verbs/verbs.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdbool.h>
 #include <stddef.h>
@@ -22,6 +23,7 @@
 #include "options/programs.h"
 #include "process/ending.h"
 #include "systems/system.h"
+#include "verbs/load_verb.h"
 
 /* ---- command lines ---- */
 
@@ -132,32 +134,74 @@ static int find_cluster(struct verb *verb, bool allows_ended, struct hive_error 
     return result ? result : hive_cluster_file_trust(cluster_file, error);
 }
 
-bool verb_begin(struct verb *verb, const struct hive_command *command, int argc, char **argv,
-                enum verb_need need, int *status)
+/* The function that carries out each verb, and the kind of cluster that the function needs. */
+static const struct action {
+    const char *name;
+    int (*run)(struct verb *verb);
+    enum { NEEDS_NO_CLUSTER, NEEDS_CLUSTER, NEEDS_RUNNING_CLUSTER } need;
+} actions[] = {
+    {"add", add_run, NEEDS_RUNNING_CLUSTER},
+    {"attach", attach_run, NEEDS_CLUSTER},
+    {"cut", link_run, NEEDS_RUNNING_CLUSTER},
+    {"delay", link_run, NEEDS_RUNNING_CLUSTER},
+    {"env", env_run, NEEDS_RUNNING_CLUSTER},
+    {"events", events_run, NEEDS_RUNNING_CLUSTER},
+    {"heal", heal_run, NEEDS_RUNNING_CLUSTER},
+    {"kill", node_run, NEEDS_RUNNING_CLUSTER},
+    {"links", links_run, NEEDS_RUNNING_CLUSTER},
+    {"load", load_run, NEEDS_RUNNING_CLUSTER},
+    {"logs", logs_run, NEEDS_CLUSTER},
+    {"lose", link_run, NEEDS_RUNNING_CLUSTER},
+    {"partition", link_run, NEEDS_RUNNING_CLUSTER},
+    {"pause", node_run, NEEDS_RUNNING_CLUSTER},
+    {"prune", prune_run, NEEDS_NO_CLUSTER},
+    {"ps", ps_run, NEEDS_NO_CLUSTER},
+    {"remove", node_run, NEEDS_RUNNING_CLUSTER},
+    {"restart", node_run, NEEDS_RUNNING_CLUSTER},
+    {"resume", node_run, NEEDS_RUNNING_CLUSTER},
+    {"slow", slow_run, NEEDS_RUNNING_CLUSTER},
+    {"split-vote", split_vote_run, NEEDS_RUNNING_CLUSTER},
+    {"status", status_run, NEEDS_CLUSTER},
+    {"stop", stop_run, NEEDS_RUNNING_CLUSTER},
+    {"transfer", transfer_run, NEEDS_RUNNING_CLUSTER},
+    {"why", why_run, NEEDS_RUNNING_CLUSTER},
+    {"wipe", node_run, NEEDS_RUNNING_CLUSTER},
+    {0},
+};
+
+/* Carries out a verb whose command line has been parsed, and returns its exit status. */
+static int carry_out(struct verb *verb)
 {
+    const struct action *action = actions;
+    while (action->name && strcmp(action->name, verb->command->name) != 0)
+        action++;
+    assert(action->name);
+
     struct hive_error error = {0};
-    *verb = (struct verb){.lines = VERB_ALL_LINES};
-    *status = HIVE_EXIT_OK;
-    int result =
-        hive_options_parse(command, argc, argv, verb, command->arguments_max ? &verb->words : NULL, &error);
-    if (result < 0)
-        *status = hive_options_usage_error(command, &error);
-    if (result)
-        return false;
+    int result = 0;
     if (verb->is_quiet && !freopen("/dev/null", "w", stdout))
         result = hive_error_set(&error, -errno, "cannot open /dev/null: %s", strerror(errno));
-    else if (need != NEEDS_NO_CLUSTER)
-        result = find_cluster(verb, need == NEEDS_CLUSTER, &error);
+    else if (action->need != NEEDS_NO_CLUSTER)
+        result = find_cluster(verb, action->need == NEEDS_CLUSTER, &error);
     if (result)
-        *status = hive_options_fail(
+        return hive_options_fail(
             result == -EEXIST || result == -EINVAL ? HIVE_EXIT_USAGE : HIVE_EXIT_UNAVAILABLE, &error);
-    return result == 0;
+    return action->run(verb);
 }
 
-int verb_finish(struct verb *verb, int status)
+int verb_run(const struct hive_command *command, int argc, char **argv)
 {
-    hive_strings_finish(&verb->words);
-    hive_cluster_file_finish(&verb->cluster_file);
+    struct verb verb = {.command = command, .lines = VERB_ALL_LINES};
+    struct hive_error error = {0};
+    int status = HIVE_EXIT_OK;
+    int result =
+        hive_options_parse(command, argc, argv, &verb, command->arguments_max ? &verb.words : NULL, &error);
+    if (result < 0)
+        status = hive_options_usage_error(command, &error);
+    else if (result == 0)
+        status = carry_out(&verb);
+    hive_strings_finish(&verb.words);
+    hive_cluster_file_finish(&verb.cluster_file);
     return status;
 }
 
@@ -365,63 +409,43 @@ static enum hive_exit change_nodes(const struct verb *verb, enum control_verb ch
     return outcome.has_changed && outcome.failure != HIVE_EXIT_OK ? HIVE_EXIT_INCOMPLETE : outcome.failure;
 }
 
-int node_run(const struct hive_command *command, int argc, char **argv)
+int node_run(struct verb *verb)
 {
     static const struct {
         const char *name;
         enum control_verb verb;
-    } changes[] = {{"kill", CONTROL_KILL},
-                   {"pause", CONTROL_PAUSE},
-                   {"restart", CONTROL_RESTART},
-                   {"resume", CONTROL_RESUME},
-                   {"wipe", CONTROL_WIPE}};
-    struct verb verb;
-    int status;
+    } changes[] = {{"kill", CONTROL_KILL},       {"pause", CONTROL_PAUSE},   {"remove", CONTROL_REMOVE},
+                   {"restart", CONTROL_RESTART}, {"resume", CONTROL_RESUME}, {"wipe", CONTROL_WIPE}};
     size_t i = 0;
-    while (strcmp(changes[i].name, command->name) != 0)
+    while (strcmp(changes[i].name, verb->command->name) != 0)
         i++;
-    if (verb_begin(&verb, command, argc, argv, NEEDS_RUNNING_CLUSTER, &status))
-        status = (int)change_nodes(&verb, changes[i].verb);
-    return verb_finish(&verb, status);
+    return (int)change_nodes(verb, changes[i].verb);
 }
 
-int remove_run(const struct hive_command *command, int argc, char **argv)
+int add_run(struct verb *verb)
 {
-    struct verb verb;
-    int status;
-    if (verb_begin(&verb, command, argc, argv, NEEDS_RUNNING_CLUSTER, &status))
-        status = (int)change_nodes(&verb, CONTROL_REMOVE);
-    return verb_finish(&verb, status);
-}
-
-int add_run(const struct hive_command *command, int argc, char **argv)
-{
-    struct verb verb;
     struct hive_error error;
-    int status;
-    if (verb_begin(&verb, command, argc, argv, NEEDS_RUNNING_CLUSTER, &status)) {
-        const char *role = verb.words.items[0], *number = verb.words.count > 1 ? verb.words.items[1] : "1";
-        static const char *const roles[] = {"queen",    "queens", "member", "members", "replica",
-                                            "replicas", "drone",  "drones", NULL};
-        int index = hive_parse_choice(role, roles);
-        struct control_request request = {.verb = CONTROL_ADD,
-                                          .role = index < 6 ? HIVE_ROLE_QUEEN : HIVE_ROLE_DRONE};
-        if (index < 0) {
-            hive_error_set(&error, -EINVAL, "'%.40s' is %s", role,
-                           hive_system_has(hive_system_of(&verb.cluster_file), SYSTEM_TASKS)
-                               ? "neither 'queen' nor 'drone'"
-                               : "not 'member'");
-            status = hive_options_usage_error(command, &error);
-        } else if (hive_parse_int(number, 1, HIVE_NODES, &request.count)) {
-            hive_error_set(&error, -EINVAL, "'%.40s' is not a valid number of nodes", number);
-            status = hive_options_usage_error(command, &error);
-        } else {
-            status = (int)send_and_print(&verb, &request);
-            if (status == HIVE_EXIT_OK && control_check_links(&verb.cluster_file, NULL))
-                fputs("launcher: the faults in 'launcher links' do not apply to new nodes\n", stderr);
-        }
+    const char *role = verb->words.items[0], *number = verb->words.count > 1 ? verb->words.items[1] : "1";
+    static const char *const roles[] = {"queen",    "queens", "member", "members", "replica",
+                                        "replicas", "drone",  "drones", NULL};
+    int index = hive_parse_choice(role, roles);
+    struct control_request request = {.verb = CONTROL_ADD,
+                                      .role = index < 6 ? HIVE_ROLE_QUEEN : HIVE_ROLE_DRONE};
+    if (index < 0) {
+        hive_error_set(&error, -EINVAL, "'%.40s' is %s", role,
+                       hive_system_has(hive_system_of(&verb->cluster_file), SYSTEM_TASKS)
+                           ? "neither 'queen' nor 'drone'"
+                           : "not 'member'");
+        return hive_options_usage_error(verb->command, &error);
     }
-    return verb_finish(&verb, status);
+    if (hive_parse_int(number, 1, HIVE_NODES, &request.count)) {
+        hive_error_set(&error, -EINVAL, "'%.40s' is not a valid number of nodes", number);
+        return hive_options_usage_error(verb->command, &error);
+    }
+    int status = (int)send_and_print(verb, &request);
+    if (status == HIVE_EXIT_OK && control_check_links(&verb->cluster_file, NULL))
+        fputs("launcher: the faults in 'launcher links' do not apply to new nodes\n", stderr);
+    return status;
 }
 
 /* ---- stop ---- */
@@ -454,17 +478,13 @@ static enum hive_exit stop_cluster(const struct verb *verb)
     return HIVE_EXIT_UNKNOWN;
 }
 
-int stop_run(const struct hive_command *command, int argc, char **argv)
+int stop_run(struct verb *verb)
 {
-    struct verb verb;
-    int status;
-    if (verb_begin(&verb, command, argc, argv, NEEDS_RUNNING_CLUSTER, &status)) {
-        status = (int)(verb.words.count ? change_nodes(&verb, CONTROL_STOP) : stop_cluster(&verb));
-        if (status == HIVE_EXIT_OK && verb.words.count && strcasecmp(verb.words.items[0], "all") == 0)
-            puts("the cluster goes on without nodes: 'launcher restart all' starts them, 'launcher stop' "
-                 "ends it");
-    }
-    return verb_finish(&verb, status);
+    int status = (int)(verb->words.count ? change_nodes(verb, CONTROL_STOP) : stop_cluster(verb));
+    if (status == HIVE_EXIT_OK && verb->words.count && strcasecmp(verb->words.items[0], "all") == 0)
+        puts("the cluster goes on without nodes: 'launcher restart all' starts them, 'launcher stop' "
+             "ends it");
+    return status;
 }
 
 /* ---- links ---- */
@@ -578,37 +598,27 @@ static void set_ends(struct control_request *request, const struct hive_strings 
         snprintf(request->to, sizeof request->to, "%s", words->items[1]);
 }
 
-int link_run(const struct hive_command *command, int argc, char **argv)
+int link_run(struct verb *verb)
 {
-    struct verb verb;
     struct hive_error error;
-    int status;
-    if (verb_begin(&verb, command, argc, argv, NEEDS_RUNNING_CLUSTER, &status)) {
-        struct control_request request = {
-            .verb = CONTROL_LINK, .is_one_way = verb.is_one_way, .change = {.kind = LINK_CUT}};
-        int result = 0;
-        if (strcmp(command->name, "delay") == 0)
-            result = link_parse_delay(verb.words.items[2], &request.change, &error);
-        else if (strcmp(command->name, "lose") == 0)
-            result = link_parse_loss(verb.words.items[2], &request.change, &error);
-        set_ends(&request, &verb.words);
-        if (strcmp(command->name, "partition") == 0)
-            snprintf(request.to, sizeof request.to, "others");
-        status = result ? hive_options_usage_error(command, &error) : (int)send_for_links(&verb, &request);
-    }
-    return verb_finish(&verb, status);
+    struct control_request request = {
+        .verb = CONTROL_LINK, .is_one_way = verb->is_one_way, .change = {.kind = LINK_CUT}};
+    int result = 0;
+    if (strcmp(verb->command->name, "delay") == 0)
+        result = link_parse_delay(verb->words.items[2], &request.change, &error);
+    else if (strcmp(verb->command->name, "lose") == 0)
+        result = link_parse_loss(verb->words.items[2], &request.change, &error);
+    set_ends(&request, &verb->words);
+    if (strcmp(verb->command->name, "partition") == 0)
+        snprintf(request.to, sizeof request.to, "others");
+    return result ? hive_options_usage_error(verb->command, &error) : (int)send_for_links(verb, &request);
 }
 
-int heal_run(const struct hive_command *command, int argc, char **argv)
+int heal_run(struct verb *verb)
 {
-    struct verb verb;
-    int status;
-    if (verb_begin(&verb, command, argc, argv, NEEDS_RUNNING_CLUSTER, &status)) {
-        struct control_request request = {.verb = CONTROL_HEAL};
-        set_ends(&request, &verb.words);
-        status = (int)send_for_links(&verb, &request);
-    }
-    return verb_finish(&verb, status);
+    struct control_request request = {.verb = CONTROL_HEAL};
+    set_ends(&request, &verb->words);
+    return (int)send_for_links(verb, &request);
 }
 
 /* The factor; 0 for "off"; or -1. */
@@ -621,38 +631,29 @@ static int64_t parse_slow(const char *word)
     return hive_parse_bool(word, &is_on) ? -1 : is_on ? SLOW_DEFAULT : 0;
 }
 
-int slow_run(const struct hive_command *command, int argc, char **argv)
+int slow_run(struct verb *verb)
 {
-    struct verb verb;
     struct hive_error error;
-    int status;
-    if (verb_begin(&verb, command, argc, argv, NEEDS_RUNNING_CLUSTER, &status)) {
-        const char *word = verb.words.count ? verb.words.items[0] : "";
-        struct control_request request = {.verb = CONTROL_SLOW, .slow = parse_slow(*word ? word : "on")};
-        struct hive_buffer answer = {0};
-        if (request.slow < 0) {
-            hive_error_set(&error, -EINVAL, "'%.40s' is neither 'off' nor a factor from 1 to %d", word,
-                           HIVE_SLOWEST);
-            status = hive_options_usage_error(command, &error);
-        } else {
-            status = (int)send_request(&verb, &request, &answer);
-        }
-        if (status == HIVE_EXIT_OK && request.slow > 1)
-            printf("elections and heartbeats take %lld times as long\n", (long long)request.slow);
-        else if (status == HIVE_EXIT_OK)
-            puts("elections and heartbeats have their normal speed");
-        if (status == HIVE_EXIT_OK)
-            print_pending(&answer);
-        hive_buffer_finish(&answer);
+    const char *word = verb->words.count ? verb->words.items[0] : "";
+    struct control_request request = {.verb = CONTROL_SLOW, .slow = parse_slow(*word ? word : "on")};
+    struct hive_buffer answer = {0};
+    if (request.slow < 0) {
+        hive_error_set(&error, -EINVAL, "'%.40s' is neither 'off' nor a factor from 1 to %d", word,
+                       HIVE_SLOWEST);
+        return hive_options_usage_error(verb->command, &error);
     }
-    return verb_finish(&verb, status);
+    int status = (int)send_request(verb, &request, &answer);
+    if (status == HIVE_EXIT_OK && request.slow > 1)
+        printf("elections and heartbeats take %lld times as long\n", (long long)request.slow);
+    else if (status == HIVE_EXIT_OK)
+        puts("elections and heartbeats have their normal speed");
+    if (status == HIVE_EXIT_OK)
+        print_pending(&answer);
+    hive_buffer_finish(&answer);
+    return status;
 }
 
-int links_run(const struct hive_command *command, int argc, char **argv)
+int links_run(struct verb *verb)
 {
-    struct verb verb;
-    int status;
-    if (verb_begin(&verb, command, argc, argv, NEEDS_RUNNING_CLUSTER, &status))
-        status = (int)send_for_links(&verb, &(struct control_request){.verb = CONTROL_SHOW_LINKS});
-    return verb_finish(&verb, status);
+    return (int)send_for_links(verb, &(struct control_request){.verb = CONTROL_SHOW_LINKS});
 }

@@ -36,7 +36,7 @@
 #define ANSWER_BYTES    (1024L * 1024)
 
 struct why {
-    struct verb verb;
+    struct verb *verb;
     struct hive_story story;
     bool has_answer; /* of a queen */
 };
@@ -61,8 +61,8 @@ static void take_answer(struct hive_http_response *response, void *context)
         int64_t offset_us = hive_event_offset_us(list.clock, list.now_us, response->round_trip_us);
         for (size_t i = 0; i < list.count; i++) {
             list.items[i].time_us += offset_us;
-            use_name(&why->verb.cluster_file, list.items[i].node);
-            use_name(&why->verb.cluster_file, list.items[i].peer);
+            use_name(&why->verb->cluster_file, list.items[i].node);
+            use_name(&why->verb->cluster_file, list.items[i].peer);
             hive_story_add(&why->story, &list.items[i]);
         }
     }
@@ -74,7 +74,7 @@ static void take_answer(struct hive_http_response *response, void *context)
 static void gather(struct why *why)
 {
     struct hive_http_client *client = hive_http_client_create();
-    const struct hive_cluster_file *cluster_file = &why->verb.cluster_file;
+    const struct hive_cluster_file *cluster_file = &why->verb->cluster_file;
     char token[HIVE_TOKEN_BYTES] = ""; /* queens on other hosts ask for it */
     hive_cluster_file_token(cluster_file, token, NULL);
     hive_story_finish(&why->story);
@@ -151,7 +151,7 @@ static void print_chain(const struct why *why, const struct hive_event *const *c
 /* False: there is nothing to draw. */
 static bool print_diagram(const struct why *why, const struct hive_event *outcome)
 {
-    const struct hive_cluster_file *file = &why->verb.cluster_file;
+    const struct hive_cluster_file *file = &why->verb->cluster_file;
     struct election election = {0};
     struct hive_buffer text = {0};
     char title[LANES_TEXT_BYTES];
@@ -168,7 +168,7 @@ static bool print_diagram(const struct why *why, const struct hive_event *outcom
     bool is_drawn = election.count > 1;
     if (is_drawn)
         printf("Election %s\n\n%s%s", title, text.data,
-               why->verb.is_brief ? "" : "\nThe events that led to it:\n");
+               why->verb->is_brief ? "" : "\nThe events that led to it:\n");
     hive_buffer_finish(&text);
     election_finish(&election);
     return is_drawn;
@@ -187,18 +187,13 @@ static void print_times(const struct why *why, const struct hive_event *const *e
 
 /* ---- the verbs ---- */
 
-/* False: the verb ends with `*status`. Call finish in every case. */
-static bool begin(struct why *why, const struct hive_command *command, int argc, char **argv, int *status)
+/* Gathers the events of the cluster. If its system lacks one of `features`, prints that and returns false. */
+static bool begin(struct why *why, unsigned features)
 {
-    why->story = (struct hive_story){0};
-    why->has_answer = false;
-    if (!verb_begin(&why->verb, command, argc, argv, NEEDS_RUNNING_CLUSTER, status))
-        return false;
-    const struct hive_system *sys = hive_system_of(&why->verb.cluster_file);
-    const char *lack = hive_system_lack(sys, command->run == why_run ? SYSTEM_EVENTS : SYSTEM_SLOW_MOTION);
-    if (lack && command->run != events_run) {
+    const struct hive_system *sys = hive_system_of(&why->verb->cluster_file);
+    const char *lack = hive_system_lack(sys, features);
+    if (lack) {
         fprintf(stderr, "launcher: this does not work with %s: %s\n", sys->title, lack);
-        *status = HIVE_EXIT_CONFLICT;
         return false;
     }
     gather_until_decided(why);
@@ -208,14 +203,14 @@ static bool begin(struct why *why, const struct hive_command *command, int argc,
 static int finish(struct why *why, int status)
 {
     hive_story_finish(&why->story);
-    return verb_finish(&why->verb, status);
+    return status;
 }
 
 /* The election of the present leader; or the last attempt if there is none. A queen that is cut off attempts
  * one again and again, which explains nothing to somebody who wonders about the leader. */
 static const struct hive_event *last_election(const struct why *why)
 {
-    struct survey status = cluster_status_start(&why->verb.cluster_file, NULL);
+    struct survey status = cluster_status_start(&why->verb->cluster_file, NULL);
     survey_wait(&status);
     const struct survey_node *leader = survey_leader(&status);
     const struct hive_event *event = leader ? hive_story_election(&why->story, leader->health.term) : NULL;
@@ -223,18 +218,17 @@ static const struct hive_event *last_election(const struct why *why)
     return event ? event : hive_story_election(&why->story, 0);
 }
 
-int why_run(const struct hive_command *command, int argc, char **argv)
+int why_run(struct verb *verb)
 {
-    struct why why;
-    int status;
-    if (!begin(&why, command, argc, argv, &status))
-        return finish(&why, status);
-    const char *term = why.verb.words.count ? why.verb.words.items[0] : "";
+    struct why why = {.verb = verb};
+    if (!begin(&why, SYSTEM_EVENTS))
+        return HIVE_EXIT_CONFLICT;
+    const char *term = verb->words.count ? verb->words.items[0] : "";
     int64_t number = 0;
     if (*term && hive_parse_int(term, 0, INT64_MAX, &number)) {
         struct hive_error error;
         hive_error_set(&error, -EINVAL, "'%.40s' is not a term: use the number of one", term);
-        return finish(&why, hive_options_usage_error(command, &error));
+        return finish(&why, hive_options_usage_error(verb->command, &error));
     }
     const struct hive_event *chain[HIVE_STORY_EVENTS];
     const struct hive_event *event =
@@ -249,9 +243,9 @@ int why_run(const struct hive_command *command, int argc, char **argv)
         return finish(&why, HIVE_EXIT_NOT_FOUND);
     }
     size_t count = hive_story_why(&why.story, event, chain, HIVE_STORY_EVENTS);
-    if (why.verb.is_json) {
+    if (verb->is_json) {
         print_json(&why, chain, count);
-    } else if (!print_diagram(&why, event) || !why.verb.is_brief) {
+    } else if (!print_diagram(&why, event) || !verb->is_brief) {
         char conclusion[256];
         print_chain(&why, chain, count);
         hive_story_conclude(&why.story, event, conclusion, sizeof conclusion);
@@ -261,16 +255,14 @@ int why_run(const struct hive_command *command, int argc, char **argv)
     return finish(&why, HIVE_EXIT_OK);
 }
 
-int events_run(const struct hive_command *command, int argc, char **argv)
+int events_run(struct verb *verb)
 {
-    struct why why;
-    int status;
-    if (!begin(&why, command, argc, argv, &status))
-        return finish(&why, status);
+    struct why why = {.verb = verb};
+    gather_until_decided(&why);
     const struct hive_event *events[HIVE_STORY_EVENTS];
     for (size_t i = 0; i < why.story.count; i++)
         events[i] = &why.story.items[i];
-    if (why.verb.is_json)
+    if (verb->is_json)
         print_json(&why, events, why.story.count);
     else
         print_times(&why, events, why.story.count);
@@ -329,10 +321,10 @@ static void await_heartbeat(const struct hive_cluster_file *file)
 static void refresh(struct why *why)
 {
     struct hive_cluster_file now;
-    if (hive_cluster_file_load(why->verb.cluster_file.name, &now, NULL))
+    if (hive_cluster_file_load(why->verb->cluster_file.name, &now, NULL))
         return;
-    hive_cluster_file_finish(&why->verb.cluster_file);
-    why->verb.cluster_file = now;
+    hive_cluster_file_finish(&why->verb->cluster_file);
+    why->verb->cluster_file = now;
     gather(why);
 }
 
@@ -360,7 +352,7 @@ static int64_t print_new(const struct why *why, int64_t from_us, int64_t until_u
 static bool watch_elections(struct why *why, uint64_t term, bool *was_split)
 {
     int64_t printed_us = hive_clock_monotonic_us(), end_us = printed_us + SPLIT_TIMEOUT_MS * INT64_C(1000);
-    const struct hive_process launcher = why->verb.cluster_file.launcher;
+    const struct hive_process launcher = why->verb->cluster_file.launcher;
     *was_split = false;
     while (hive_clock_monotonic_us() < end_us && hive_process_is_alive(launcher)) {
         poll(NULL, 0, POLL_MS);
@@ -378,7 +370,7 @@ static bool watch_elections(struct why *why, uint64_t term, bool *was_split)
 
 static int split_vote(struct why *why)
 {
-    const struct hive_cluster_file *file = &why->verb.cluster_file;
+    const struct hive_cluster_file *file = &why->verb->cluster_file;
     const struct hive_event *last = last_election(why);
     struct hive_error error;
     char leader[HIVE_NAME_BYTES];
@@ -411,7 +403,7 @@ static int split_vote(struct why *why)
         return status;
     }
     bool was_split, has_leader = watch_elections(why, term, &was_split);
-    status = control_undo(&why->verb.cluster_file, &error);
+    status = control_undo(&why->verb->cluster_file, &error);
     if (status != HIVE_EXIT_OK) {
         hive_options_print_error(&error);
         return status;
@@ -426,11 +418,10 @@ static int split_vote(struct why *why)
     return was_split ? HIVE_EXIT_OK : HIVE_EXIT_FAILED;
 }
 
-int split_vote_run(const struct hive_command *command, int argc, char **argv)
+int split_vote_run(struct verb *verb)
 {
-    struct why why;
-    int status;
-    if (begin(&why, command, argc, argv, &status))
-        status = split_vote(&why);
-    return finish(&why, status);
+    struct why why = {.verb = verb};
+    if (!begin(&why, SYSTEM_SLOW_MOTION))
+        return HIVE_EXIT_CONFLICT;
+    return finish(&why, split_vote(&why));
 }
