@@ -274,15 +274,13 @@ static void print_report(const struct chaos *chaos, const struct chaos_report *r
     struct hive_buffer text = {0};
     if (chaos->options->is_json) {
         chaos_report_json(report, &text);
-        hive_buffer_append_text(&text, "\n");
+        puts(text.data);
     } else {
         chaos_report_describe(report, &text);
         char *reworded = hive_system_reword(chaos->sys, text.data);
-        hive_buffer_clear(&text);
-        hive_buffer_append_text(&text, reworded);
+        fputs(reworded, stdout);
         free(reworded);
     }
-    fputs(text.data, stdout);
     fflush(stdout);
     hive_buffer_finish(&text);
 }

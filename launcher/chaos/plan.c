@@ -159,17 +159,13 @@ static enum chaos_kind draw_kind(struct drawing *drawing)
     return CHAOS_TRANSFER;
 }
 
-static bool are_alike(const struct chaos_fault *a, const struct chaos_fault *b)
-{
-    return a->kind == b->kind && a->until_ms > b->at_ms;
-}
-
 /* Delays and losses are for all links, so that the end of one would also end another of that kind. */
-
 static bool is_duplicate(const struct chaos_plan *plan, const struct chaos_fault *fault)
 {
+    if (fault->kind != CHAOS_DELAY && fault->kind != CHAOS_LOSE)
+        return false;
     for (size_t i = first_at(plan, fault->at_ms); i < plan->count; i++)
-        if ((fault->kind == CHAOS_DELAY || fault->kind == CHAOS_LOSE) && are_alike(&plan->faults[i], fault))
+        if (plan->faults[i].kind == fault->kind && plan->faults[i].until_ms > fault->at_ms)
             return true;
     return false;
 }

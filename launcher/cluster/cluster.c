@@ -251,21 +251,15 @@ static int remove_dead_clusters(struct report *report, struct hive_error *error)
 #define LOCK_WAIT_MS  10000 /* much longer than a launcher holds it */
 #define LOCK_RETRY_MS 5
 
-static int try_lock_state(const char *state, struct hive_error *error)
-{
-    char *path = hive_format("%s/.lock", state); /* no cluster's name starts with a dot */
-    int lock = hive_file_lock(path, error);
-    free(path);
-    return lock;
-}
-
 /* Waits for the lock of the state directory: a descriptor to close, or a negative errno. */
 static int lock_state(const char *state, struct hive_error *error)
 {
     int64_t deadline_ms = hive_clock_monotonic_ms() + LOCK_WAIT_MS;
+    char *path = hive_format("%s/.lock", state); /* no cluster's name starts with a dot */
     int lock;
-    while ((lock = try_lock_state(state, error)) == -EWOULDBLOCK && hive_clock_monotonic_ms() < deadline_ms)
+    while ((lock = hive_file_lock(path, error)) == -EWOULDBLOCK && hive_clock_monotonic_ms() < deadline_ms)
         poll(NULL, 0, LOCK_RETRY_MS);
+    free(path);
     return state_place_advise(error, lock, STATE_PLACE_VARIABLE);
 }
 

@@ -2,7 +2,6 @@
 #include "control/experiment.h"
 
 #include <errno.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "control/network_faults.h"
@@ -18,10 +17,8 @@ static enum hive_exit send_for_this_process(const struct hive_cluster_file *clus
 
 static bool is_queen(const struct hive_cluster_file *cluster_file, const char *name)
 {
-    for (size_t i = 0; i < cluster_file->node_count; i++)
-        if (strcmp(cluster_file->nodes[i].name, name) == 0)
-            return cluster_file->nodes[i].role == HIVE_ROLE_QUEEN;
-    return false;
+    const struct hive_cluster_file_node *node = hive_cluster_file_node(cluster_file, name);
+    return node && node->role == HIVE_ROLE_QUEEN;
 }
 
 int control_check_links(const struct hive_cluster_file *cluster_file, struct hive_error *error)

@@ -26,6 +26,7 @@
 #include "hive/cluster_file.h"
 #include "hive/http_client.h"
 #include "hive/process.h"
+#include "hosts/hosts.h"
 #include "process/children.h"
 #include "process/console.h"
 
@@ -85,7 +86,7 @@ static int64_t follow_end(struct event_loop *loop, int64_t now_ms)
     if (!nodes->is_ending)
         return INT64_MAX;
     if (are_all_down(nodes)) {
-        loop->has_ended = nodes_leave_hosts(nodes, now_ms, &due_ms);
+        loop->has_ended = hosts_end(nodes->hosts, now_ms, &due_ms);
         return due_ms;
     }
     if (loop->next_report_ms <= nodes->ending_since_ms)

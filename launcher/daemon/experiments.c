@@ -20,13 +20,6 @@ const struct experiment *experiments_find(const struct experiment *experiments, 
     return experiments;
 }
 
-static void free_experiment(struct experiment *experiment)
-{
-    links_finish(&experiment->links);
-    free(experiment->running);
-    free(experiment);
-}
-
 /* The next newer experiment began with the changes of this one, which are undone. So it gets the state from
  * which this one began. */
 void experiments_remove(struct experiment **experiments, struct hive_process process)
@@ -46,7 +39,9 @@ void experiments_remove(struct experiment **experiments, struct hive_process pro
         removed->links = state.links;
         removed->running = state.running;
     }
-    free_experiment(removed);
+    links_finish(&removed->links);
+    free(removed->running);
+    free(removed);
 }
 
 void experiments_begin(struct experiment **experiments, const struct nodes *nodes,

@@ -615,11 +615,6 @@ void nodes_reopen_logs(struct nodes *nodes)
     }
 }
 
-bool nodes_leave_hosts(struct nodes *nodes, int64_t now_ms, int64_t *due_ms)
-{
-    return hosts_end(nodes->hosts, now_ms, due_ms);
-}
-
 char *nodes_up(const struct nodes *nodes)
 {
     struct hive_buffer names = {0};

@@ -174,10 +174,6 @@ int64_t nodes_poll(struct nodes *nodes, int64_t now_ms);
 /* Updates the states in the cluster file from the answers, and reports nodes that have become ready. */
 void nodes_update(struct nodes *nodes);
 
-/* After all nodes have ended: true once nothing is left of them on other hosts. Lowers `*due_ms` to the time
- * when to call again. */
-bool nodes_leave_hosts(struct nodes *nodes, int64_t now_ms, int64_t *due_ms);
-
 /* Takes a status of waitpid. */
 void nodes_take_status(struct nodes *nodes, pid_t pid, int status);
 

@@ -197,7 +197,6 @@ static int pack(struct hosts *hosts, const char *hive, const char *backup, struc
     char *directory = hive_cluster_file_path(hosts->cluster_file, "programs");
     struct words tar = {0};
     words_copy(&tar, "/usr/bin/env", "tar", "-b128", "-chf", hosts->archive, "-C", directory, ".");
-    struct hive_buffer output = {0};
     struct stat archive;
     if (!lib && strchr(launcher, '/'))
         lib = libraries_of(launcher);
@@ -212,13 +211,12 @@ static int pack(struct hosts *hosts, const char *hive, const char *backup, struc
     if (!result && lib)
         result = add_link(directory, "lib", "hive", lib, error);
     if (!result)
-        result = run(tar.items, &output, error);
+        result = run(tar.items, NULL, error);
     if (!result && stat(hosts->archive, &archive) < 0)
         result = hive_error_set(error, -errno, "cannot read %s: %s", hosts->archive, strerror(errno));
     if (!result)
         hosts->blocks = archive.st_size / BLOCK_BYTES;
     hive_file_remove_tree(directory, NULL);
-    hive_buffer_finish(&output);
     words_free(tar.items);
     free(directory);
     free(launcher);

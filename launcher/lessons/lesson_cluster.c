@@ -208,9 +208,9 @@ static size_t count_queens(const struct lesson_cluster *cluster, const char *pat
 /* Appends the name of the N-th queen that answers and is not leader. */
 static void append_follower(const struct lesson_cluster *cluster, long number, struct hive_buffer *value)
 {
-    const char *first = cluster->leader;
     for (size_t i = 0; i < cluster->file.node_count; i++)
-        if (is_queen(cluster, i) && strcmp(cluster->file.nodes[i].name, first) != 0 && --number == 0)
+        if (is_queen(cluster, i) && strcmp(cluster->file.nodes[i].name, cluster->leader) != 0 &&
+            --number == 0)
             hive_buffer_append_text(value, cluster->file.nodes[i].name);
 }
 
@@ -278,37 +278,33 @@ static void append_from_cluster(struct lesson_cluster *cluster, const char *key,
     hive_answer_finish(&answer);
 }
 
-/* The key with which requests to this node are signed. */
-static void find_secret(const struct lesson_cluster *cluster, const struct hive_cluster_file_node *node,
-                        char secret[HIVE_TOKEN_BYTES])
-{
-    char token[HIVE_TOKEN_BYTES] = "";
-    hive_cluster_file_token(&cluster->file, token, NULL);
-    hive_cluster_file_node_key(node, token, secret);
-}
-
-/* GET of `route`, `key` and `query`. True: the status is 200. Finish `reply` in every case. */
-static bool get_at(const struct lesson_cluster *cluster, const struct hive_cluster_file_node *node,
-                   const char *route, const char *key, const char *query, struct hive_http_response *reply)
+/* Sends the request for `route`, `key` and `query` to the node, and sets its URL and token. Returns the HTTP
+ * status, or 0 without an answer. The caller finishes `reply`. */
+static int call_at(const struct lesson_cluster *cluster, const struct hive_cluster_file_node *node,
+                   struct hive_http_request request, const char *route, const char *key, const char *query,
+                   struct hive_http_response *reply)
 {
     struct hive_buffer url = {0};
     hive_buffer_format(&url, "http://%s%s", node->address, route);
     hive_path_append(&url, key);
     hive_buffer_append_text(&url, query);
-    char secret[HIVE_TOKEN_BYTES];
-    find_secret(cluster, node, secret);
-    const struct hive_http_request request = {
-        .method = "GET", .url = url.data, .token = secret, .timeout_ms = POLL_MS};
-    int result = hive_http_call(&request, reply, NULL);
+    char token[HIVE_TOKEN_BYTES] = "", secret[HIVE_TOKEN_BYTES];
+    hive_cluster_file_token(&cluster->file, token, NULL);
+    hive_cluster_file_node_key(node, token, secret);
+    request.url = url.data;
+    request.token = secret;
+    int status = hive_http_call(&request, reply, NULL) == 0 ? reply->status : 0;
     hive_buffer_finish(&url);
-    return result == 0 && reply->status == 200;
+    return status;
 }
+
+static const struct hive_http_request get_request = {.method = "GET", .timeout_ms = POLL_MS};
 
 static void append_from_node(const struct lesson_cluster *cluster, const struct hive_cluster_file_node *node,
                              const char *key, const char *query, struct hive_buffer *value)
 {
     struct hive_http_response reply = {0};
-    if (get_at(cluster, node, "/kv/", key, query, &reply))
+    if (call_at(cluster, node, get_request, "/kv/", key, query, &reply) == 200)
         hive_buffer_append(value, reply.body.data, reply.body.size);
     hive_http_response_finish(&reply);
 }
@@ -320,7 +316,7 @@ static void append_event(const struct lesson_cluster *cluster, const struct hive
 {
     struct hive_http_response reply = {0};
     struct hive_event_list list = {0};
-    if (get_at(cluster, node, "/events", "", "", &reply))
+    if (call_at(cluster, node, get_request, "/events", "", "", &reply) == 200)
         hive_event_list_parse(reply.body.data, reply.body.size, &list, NULL);
     int64_t since_us =
         cluster->opened_us - hive_event_offset_us(list.clock, list.now_us, reply.round_trip_us);
@@ -474,22 +470,11 @@ bool lesson_cluster_check(struct lesson_cluster *cluster, const struct lesson_st
 static int put_at(struct lesson_cluster *cluster, const struct hive_cluster_file_node *node, const char *key,
                   const char *value)
 {
-    struct hive_buffer url = {0};
     struct hive_http_response reply = {0};
-    char secret[HIVE_TOKEN_BYTES];
-    find_secret(cluster, node, secret);
-    hive_buffer_format(&url, "http://%s/kv/", node->address);
-    hive_path_append(&url, key);
-    hive_buffer_append_text(&url, "?forward=0");
-    const struct hive_http_request request = {.method = "PUT",
-                                              .url = url.data,
-                                              .token = secret,
-                                              .body = value,
-                                              .body_bytes = strlen(value),
-                                              .timeout_ms = WRITE_MS};
-    int status = hive_http_call(&request, &reply, NULL) == 0 ? reply.status : 0;
+    const struct hive_http_request request = {
+        .method = "PUT", .body = value, .body_bytes = strlen(value), .timeout_ms = WRITE_MS};
+    int status = call_at(cluster, node, request, "/kv/", key, "?forward=0", &reply);
     hive_http_response_finish(&reply);
-    hive_buffer_finish(&url);
     return status;
 }
 

@@ -138,13 +138,13 @@ static int split(struct lesson *lesson, struct lesson_step *step, const char *re
     const struct instruction *instruction = &instructions[step->word];
     bool has_reason = strstr(instruction->synopsis, "[-- WHY]") != NULL; /* elsewhere, a program may follow */
     const char *reason = has_reason ? strstr(rest, " -- ") : NULL;
+    size_t bytes = reason ? (size_t)(reason - rest) : strlen(rest);
+    step->reason = reason ? hive_strdup(reason + strlen(" -- ")) : NULL;
     if (instruction->is_text) {
         if (*rest)
-            hive_strings_append(&step->words, rest, reason ? (size_t)(reason - rest) : strlen(rest));
-        step->reason = reason ? hive_strdup(reason + strlen(" -- ")) : NULL;
+            hive_strings_append(&step->words, rest, bytes);
     } else {
-        char *words = reason ? hive_format("%.*s", (int)(reason - rest), rest) : hive_strdup(rest);
-        step->reason = reason ? hive_strdup(reason + strlen(" -- ")) : NULL;
+        char *words = hive_memdup(rest, bytes);
         int result = words_split(words, &step->words, &inner);
         free(words);
         if (result)

@@ -64,8 +64,7 @@ static void release(size_t bytes)
         return;
     fwrite(pager.held.data, 1, bytes, stdout);
     fflush(stdout);
-    pager.held.size -= bytes;
-    memmove(pager.held.data, pager.held.data + bytes, pager.held.size);
+    hive_buffer_consume(&pager.held, bytes);
 }
 
 /* Prints as many whole lines of the held text as fit on the current page, and then the prompt for more. The

@@ -75,11 +75,8 @@ static void write_line(struct report *report, const char *line)
         return;
     }
     hive_buffer_append_text(held, line);
-    for (; held->size > HELD_BYTES; report->unread++) {
-        size_t first = strcspn(held->data, "\n") + 1;
-        held->size -= first;
-        memmove(held->data, held->data + first, held->size + 1);
-    }
+    for (; held->size > HELD_BYTES; report->unread++)
+        hive_buffer_consume(held, strcspn(held->data, "\n") + 1);
 }
 
 void report_event(struct report *report, enum report_tone tone, const char *who, const char *format, ...)

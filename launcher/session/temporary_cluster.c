@@ -97,7 +97,7 @@ static int await_cluster(struct temporary_cluster *cluster, const char *purpose,
 int temporary_cluster_start(struct temporary_cluster *cluster,
                             const struct temporary_cluster_options *options, struct hive_error *error)
 {
-    char path[] = "/tmp/hive-own-XXXXXX", line[512];
+    char path[] = "/tmp/hive-own-XXXXXX";
     int file = mkostemp(path, O_CLOEXEC);
     if (file < 0)
         return hive_error_set(error, -errno, "cannot make a file in /tmp: %s", strerror(errno));
@@ -114,8 +114,7 @@ int temporary_cluster_start(struct temporary_cluster *cluster,
     if (!result)
         result = await_cluster(cluster, options->purpose, output, error);
     rewind(output);
-    while (result && fgets(line, sizeof line, output))
-        fputs(line, stderr);
+    take_reports(output, result != 0);
     fclose(output);
     words_free(words.items);
     return result;

@@ -205,10 +205,8 @@ struct tmux_layout tmux_layout_make(size_t count, size_t space_columns, size_t s
         size_t pane_rows = space_rows / (layout.rows + 1);
         if (layout.rows < most_rows && (layout.columns == most_columns || pane_rows >= 3 * TMUX_PANE_ROWS))
             layout.rows++;
-        else if (layout.columns < most_columns)
-            layout.columns++;
         else
-            layout.rows++;
+            layout.columns++;
     }
     layout.rows = (layout.panes + layout.columns - 1) /
                   layout.columns; /* with another column, there may be one row less */

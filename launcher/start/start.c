@@ -193,12 +193,6 @@ static int run_apply(const struct start *start, const char *const *options)
     return WIFEXITED(status) ? WEXITSTATUS(status) : HIVE_EXIT_FAILED;
 }
 
-/* Checks the file of --apply before the cluster is started, and returns an exit status. */
-static int application_check(const struct start *start)
-{
-    return run_apply(start, (const char *[]){"--check", NULL});
-}
-
 /* Applies the file of --apply to `cluster`, and returns an exit status. Waits until the application is ready,
  * unless a dashboard will show its start. */
 static int application_start(const struct start *start, const char *cluster)
@@ -263,7 +257,7 @@ static int check_backup(const char *backup, char **snapshot, struct hive_error *
 
 int start_cluster(struct start *start, const char *own_name)
 {
-    int checked = start->application ? application_check(start) : HIVE_EXIT_OK;
+    int checked = start->application ? run_apply(start, (const char *[]){"--check", NULL}) : HIVE_EXIT_OK;
     if (checked != HIVE_EXIT_OK)
         return checked;
     struct node_command_options *node = &start->node;

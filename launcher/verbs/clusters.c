@@ -403,12 +403,12 @@ static enum hive_exit add_all(struct candidates *candidates, bool with_kept)
         struct hive_cluster_file cluster_file;
         if (hive_cluster_file_load(names[i], &cluster_file, &error)) {
             hive_options_fail(HIVE_EXIT_FAILED, &error);
-        } else if (machine_check(&cluster_file, NULL)) {
+        } else if (machine_check(&cluster_file, NULL) || hive_cluster_file_is_running(&cluster_file)) {
             hive_cluster_file_finish(&cluster_file);
-        } else if (!hive_cluster_file_is_running(&cluster_file) && (with_kept || !cluster_file.keep)) {
+        } else if (with_kept || !cluster_file.keep) {
             add_candidate(candidates, &cluster_file);
         } else {
-            candidates->spared += !hive_cluster_file_is_running(&cluster_file);
+            candidates->spared++;
             hive_cluster_file_finish(&cluster_file);
         }
         free(names[i]);
