@@ -264,6 +264,7 @@ static void record_stop(struct registration *registration, const struct fsm_dron
                                         .drone = removal.drone,
                                         .name = fsm_bytes_of(registration->name),
                                         .version = fsm_bytes_of(registration->version),
+                                        .capacity = FSM_STOPPED_CAPACITY,
                                         .hostname = fsm_bytes_of(drone->hostname),
                                         .former = fsm_bytes_of("")};
     queen_propose(registration->node->queen, &closing, queen_ignore_answer, NULL);

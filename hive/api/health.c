@@ -254,7 +254,7 @@ static void append_lost_drone(const struct fsm_drone *drone, void *context)
 {
     struct lost_drones *lost = context;
     int64_t lost_at_ms = answer_time(&lost->clock, drone->lost_at_ms);
-    bool is_stopped = drone->capacity == 0; /* see record_stop in drones.c */
+    bool is_stopped = fsm_drone_has_stopped(drone);
     if (is_stopped != lost->are_stopped ||
         lost->clock.now_ms - lost_at_ms > (is_stopped ? STOPPED_LISTED_MS : LOST_LISTED_MS))
         return;

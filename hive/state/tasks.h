@@ -77,6 +77,16 @@ struct fsm_drone {
     int64_t lost_at_ms;
 };
 
+/* The log has no command for a drone that stops by itself. Such a drone is registered once more with this
+ * capacity, which no drone can request, and is then removed. */
+#define FSM_STOPPED_CAPACITY 0
+
+/* Returns true if the removed drone has stopped by itself, and false if the leader has lost the drone. */
+static inline bool fsm_drone_has_stopped(const struct fsm_drone *drone)
+{
+    return drone->capacity == FSM_STOPPED_CAPACITY;
+}
+
 #define FSM_CRON_BYTES 256
 
 struct fsm_schedule {
