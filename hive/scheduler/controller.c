@@ -181,7 +181,7 @@ static bool prefetch(struct controller *controller, const struct fsm_task *servi
 {
     struct fsm_task old;
     struct fsm_bytes project = fsm_project_of(service->spec);
-    if (step->step != FSM_STEP_STOP || !step->ready || !project.size ||
+    if (step->step != FSM_STEP_STOP || !fsm_step_saw_instance_ready(step) || !project.size ||
         !fsm_task_get(controller->scheduler.fsm, step->instance, &old))
         return false;
     const struct live_drone *drone = drone_health_find(&controller->drone_health, old.drone);

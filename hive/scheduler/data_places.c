@@ -260,8 +260,8 @@ void data_place_complete_adoption(const struct scheduler *scheduler, struct fsm_
     if (fsm_format(scheduler->fsm) < 7)
         command->type = FSM_DATA_ADOPT;
     if (place.data)
-        command->ready = place.generation > place.data->issued ||
-                         (place.condition != DATA_UNKNOWN && place.condition != DATA_MISSING);
+        command->sees_replaced_copy = place.generation > place.data->issued ||
+                                      (place.condition != DATA_UNKNOWN && place.condition != DATA_MISSING);
     else
-        command->ready = place.other && fsm_data_was_given_up(scheduler->fsm, &owner);
+        command->sees_replaced_copy = place.other && fsm_data_was_given_up(scheduler->fsm, &owner);
 }

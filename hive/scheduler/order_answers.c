@@ -83,7 +83,7 @@ static void record_progress(struct pending_request *request, const struct drone_
         .drone = fsm_bytes_of(request->address),
         .task = request->task,
         .attempt = request->attempt,
-        .ready = report->state == FSM_TASK_RUNNING && report->is_ready,
+        .is_ready = report->state == FSM_TASK_RUNNING && report->is_ready,
         .restarts = report->restarts,
         .detail = fsm_bytes_of(report->detail),
         .ports = fsm_bytes_of(report->ports),

@@ -212,7 +212,7 @@ static size_t write_commands(const struct fsm *fsm, const struct fsm_task *servi
     do {
         struct fsm_task instance;
         command.instance = plan.instance ? plan.instance->number : 0;
-        command.ready =
+        command.ready_instances =
             fsm_task_get(fsm, command.instance, &instance) && fsm_task_is_ready(&instance) ? ready-- : 0;
         commands[count++] = in_format(fsm, command);
         plan.count--;

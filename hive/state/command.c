@@ -73,7 +73,9 @@
  *     exit_code, signal,
  *     replicas, drain,
  *     step, slot, revision,
- *     instances, ready, restarts,
+ *     instances, ready_instances,
+ *     is_ready, restarts,
+ *     sees_replaced_copy,
  *     external, ttl_ms       4 bytes
  *     compare, success,
  *     failure                4 bytes: length; then commands, each after its own length in 4 bytes
@@ -195,12 +197,12 @@ static const struct field fields[][FIELDS_MAX] = {
                           {FIELD(KIND_U32, revision), 0, 0},
                           {FIELD(KIND_U32, replicas), 0, 0},
                           {FIELD(KIND_U32, instances), 0, 0},
-                          {FIELD(KIND_U32, ready), 0, 0}},
+                          {FIELD(KIND_U32, ready_instances), 0, 0}},
     [FSM_SERVICE_ROLLBACK] = {{FIELD(KIND_U64, task), 0, 0}, {FIELD(KIND_U32, revision), 0, 0}},
     [FSM_TASK_PROGRESS] = {{FIELD(KIND_U64, task), 0, 0},
                            {FIELD(KIND_U32, attempt), 0, 0},
                            {FIELD(KIND_TEXT, drone), 1, HIVE_ADDRESS_BYTES - 1},
-                           {FIELD(KIND_U32, ready), 0, 0},
+                           {FIELD(KIND_U32, is_ready), 0, 0},
                            {FIELD(KIND_U32, restarts), 0, 0},
                            {FIELD(KIND_TEXT, detail), 0, HIVE_ERROR_BYTES - 1},
                            {FIELD(KIND_TEXT, ports), 0, HIVE_TASK_PORTS_BYTES - 1}},
@@ -254,7 +256,7 @@ static const struct field fields[][FIELDS_MAX] = {
                           {FIELD(KIND_TEXT, former), 0, HIVE_ADDRESS_BYTES - 1}},
     [FSM_DATA_UNUSED] = {{FIELD(KIND_U64, task), 0, 0}, {FIELD(KIND_U32, attempt), 0, 0}},
     [FSM_DATA_INHERIT] = {ADOPTION_FIELDS, {FIELD(KIND_TEXT, name), 0, HIVE_NAME_BYTES - 1}},
-    [FSM_DATA_REPLACE] = {ADOPTION_FIELDS, {FIELD(KIND_U32, ready), 0, 0}},
+    [FSM_DATA_REPLACE] = {ADOPTION_FIELDS, {FIELD(KIND_U32, sees_replaced_copy), 0, 0}},
 };
 
 #define TYPE_COUNT (sizeof fields / sizeof *fields)

@@ -62,7 +62,7 @@ enum fsm_command_type {
     FSM_DRONE_ARRIVE = 46,     /* like FSM_DRONE_REGISTER, with a host name and a former address */
     FSM_DATA_UNUSED = 47,      /* the attempt has failed, and its folder is empty: see data_unused */
     FSM_DATA_INHERIT = 48,     /* like FSM_DATA_ADOPT, for a new copy of the data of application `name` */
-    FSM_DATA_REPLACE = 49,     /* the same for any copy; `ready`: the leader sees the one that it replaces */
+    FSM_DATA_REPLACE = 49,     /* like FSM_DATA_ADOPT, for any copy that a user has chosen */
     FSM_COMMAND_TYPES          /* more than all of them */
 };
 
@@ -139,11 +139,13 @@ struct fsm_command {
     uint32_t step, slot;
     uint64_t instance;
     /* SERVICE_STEP: what the leader has observed, with `replicas`. The step is refused if one of them has
-     * changed, or fewer instances are ready; `ready` is 0 if `instance` was not. SERVICE_ROLLBACK: `revision`
-     * is the goal; 0: the previous one. */
-    uint32_t revision, instances, ready;
-    /* TASK_PROGRESS: how often its drone has restarted this attempt. `ready` is 0 or 1. */
-    uint32_t restarts;
+     * changed, or fewer instances are ready; see also fsm_step_saw_instance_ready. SERVICE_ROLLBACK:
+     * `revision` is the goal; 0: the previous one. */
+    uint32_t revision, instances, ready_instances;
+    /* TASK_PROGRESS: how often its drone has restarted this attempt; and 1 if the program is ready, or 0. */
+    uint32_t restarts, is_ready;
+    /* DATA_REPLACE: 1 if the leader sees the copy that is replaced, or 0. */
+    uint32_t sees_replaced_copy;
     /* SCHEDULE_CREATE, SCHEDULE_CHANGE, SCHEDULE_STEP: see struct fsm_schedule. A step is refused unless the
      * task still has this `changed_index`. */
     struct fsm_bytes cron, zone;
@@ -167,6 +169,13 @@ struct fsm_command {
     /* TASK_REPORT: of its program, or FSM_NO_EXIT_CODE; and the signal that ended it, or 0. */
     uint32_t exit_code, signal;
 };
+
+/* Returns true if the `instance` of an FSM_SERVICE_STEP was ready when the leader chose the step. The format
+ * has no field for this fact: the leader counts the ready instances only if that instance is one of them. */
+static inline bool fsm_step_saw_instance_ready(const struct fsm_command *step)
+{
+    return step->ready_instances > 0;
+}
 
 /* Encodes and decodes a command; command.c describes the format. Decoded fields point into `data`. Returns 0
  * or -EINVAL. */

@@ -311,7 +311,7 @@ void data_adopt(struct fsm *fsm, uint64_t index, const struct fsm_command *comma
         evict(fsm, program, result);
     issue(&data, index, command->generation);
     if (command->type == FSM_DATA_REPLACE)
-        record_replacement(fsm, &data, command->ready);
+        record_replacement(fsm, &data, command->sees_replaced_copy);
     data.phase = FSM_DATA_IS_ADOPTED;
     data.held_until_ms = 0;
     data_put(fsm, &data);

@@ -117,7 +117,7 @@ static bool step_instance(struct fsm *fsm, struct task_row *service, const struc
 
     if (!row || row->task.service != service->task.number || row->end || row->task.is_stopping)
         return false;
-    if (!command->ready && fsm_task_is_ready(&row->task)) /* It was not ready when the leader chose it. */
+    if (!fsm_step_saw_instance_ready(command) && fsm_task_is_ready(&row->task))
         return false;
     if (command->step == FSM_STEP_FAIL)
         return fail_revision(fsm, service, &row->task);
@@ -138,7 +138,8 @@ static bool is_as_observed(const struct fsm *fsm, const struct fsm_task *service
 {
     return service->state == FSM_TASK_SERVICE && service->revision == command->revision &&
            service->replicas == command->replicas && service->instances == command->instances &&
-           (!command->ready || fsm_ready_instances(fsm, service->number) >= command->ready);
+           (!fsm_step_saw_instance_ready(command) ||
+            fsm_ready_instances(fsm, service->number) >= command->ready_instances);
 }
 
 void tasks_step(struct fsm *fsm, uint64_t index, const struct fsm_command *command, struct fsm_result *result)

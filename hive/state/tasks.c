@@ -866,13 +866,13 @@ void tasks_progress(struct fsm *fsm, uint64_t index, const struct fsm_command *c
         result->status = row ? FSM_CONFLICT : FSM_NOT_FOUND;
         return;
     }
-    set_state(fsm, row, command->ready ? FSM_TASK_RUNNING : FSM_TASK_ASSIGNED);
+    set_state(fsm, row, command->is_ready ? FSM_TASK_RUNNING : FSM_TASK_ASSIGNED);
     if (command->restarts > row->task.local_restarts)
         count_local_restarts(fsm, row, command);
-    row->task.is_unready = !command->ready;
-    row->task.started_at_ms = command->ready ? command->time_ms : 0;
-    fsm_text_replace(&row->task.ports, command->ready ? command->ports : fsm_bytes_of(""));
-    if (command->ready)
+    row->task.is_unready = !command->is_ready;
+    row->task.started_at_ms = command->is_ready ? command->time_ms : 0;
+    fsm_text_replace(&row->task.ports, command->is_ready ? command->ports : fsm_bytes_of(""));
+    if (command->is_ready)
         add_event(fsm, row, FSM_TASK_RUNNING, fsm_bytes_of(""), command->time_ms);
 }
 

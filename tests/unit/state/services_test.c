@@ -33,7 +33,7 @@ static struct fsm_command step(enum fsm_step kind, uint64_t instance)
                                 .revision = now.revision,
                                 .replicas = now.replicas,
                                 .instances = now.instances,
-                                .ready = fsm_ready_instances(fsm, service)};
+                                .ready_instances = fsm_ready_instances(fsm, service)};
 }
 
 static uint64_t run(uint64_t task)
