@@ -10,15 +10,19 @@
 
 #define TIMEOUT_MS 10000 /* well above the queens' own limit for a write */
 
-static void add_event(const struct pending_write *write, enum hive_event_kind kind, uint64_t to,
-                      const char *reason)
+/* Adds an event of the write to the model's story. `response` is NULL for the event of the request. */
+static void add_event(const struct pending_write *write, enum hive_event_kind kind,
+                      const struct hive_http_response *response, const char *reason)
 {
     struct poller *poller = write->client->poller;
     struct node *node = model_node(poller->model, write->address);
     struct hive_event event = {.time_us = hive_clock_monotonic_us() + hive_clock_offset_ms() * 1000,
-                               .kind = kind,
-                               .from = write->value,
-                               .to = to};
+                               .kind = kind};
+    EVENT_VALUE(&event) = write->value;
+    if (kind == HIVE_EVENT_WRITE_DONE)
+        EVENT_ENTRY_INDEX(&event) = strtoull(response->etag + (*response->etag == '"'), NULL, 10);
+    else if (response)
+        EVENT_HTTP_STATUS(&event) = (uint64_t)response->status;
     snprintf(event.node, sizeof event.node, "%.*s", (int)sizeof event.node - 1, write->address);
     snprintf(event.reason, sizeof event.reason, "%.*s", (int)sizeof event.reason - 1, reason);
     model_set_time(poller->model, hive_clock_monotonic_ms(), hive_clock_unix_ms());
@@ -49,7 +53,7 @@ static void take_answer(struct hive_http_response *response, void *context)
     const struct node *leader = find_target(write->client->poller->model, response->location);
     struct hive_problem problem;
     if (status == 307 && leader && !write->is_redirected) {
-        add_event(write, HIVE_EVENT_WRITE_REDIRECTED, status, "");
+        add_event(write, HIVE_EVENT_WRITE_REDIRECTED, response, "");
         write->is_redirected = true;
         memcpy(write->address, leader->address, sizeof write->address);
         send_request(write);
@@ -59,12 +63,11 @@ static void take_answer(struct hive_http_response *response, void *context)
     bool lacks_leader = status == 307 || strcmp(problem.type, "no-leader") == 0;
     bool is_unknown = status ? status >= 500 && status != 503 : response->was_sent;
     if (status == 200 || status == 201)
-        add_event(write, HIVE_EVENT_WRITE_DONE, strtoull(response->etag + (*response->etag == '"'), NULL, 10),
-                  "");
+        add_event(write, HIVE_EVENT_WRITE_DONE, response, "");
     else if (is_unknown)
-        add_event(write, HIVE_EVENT_WRITE_UNKNOWN, status, "");
+        add_event(write, HIVE_EVENT_WRITE_UNKNOWN, response, "");
     else
-        add_event(write, HIVE_EVENT_WRITE_REFUSED, status,
+        add_event(write, HIVE_EVENT_WRITE_REFUSED, response,
                   lacks_leader ? "it knows no leader" : problem.detail);
     write->client = NULL;
 }
@@ -81,7 +84,7 @@ static void send_request(struct pending_write *write)
                                               .body = value,
                                               .body_bytes = strlen(value),
                                               .timeout_ms = TIMEOUT_MS};
-    add_event(write, HIVE_EVENT_WRITE_SENT, 0, "");
+    add_event(write, HIVE_EVENT_WRITE_SENT, NULL, "");
     hive_http_client_start(poller->client, &request, take_answer, write);
 }
 
@@ -93,8 +96,8 @@ static uint64_t next_value(const struct hive_story *story)
     for (size_t i = 0; i < story->count; i++) {
         const struct hive_event *event = &story->items[i];
         if ((event->kind == HIVE_EVENT_WRITE_SENT || event->kind == HIVE_EVENT_APPENDED) &&
-            event->from > value)
-            value = event->from;
+            EVENT_VALUE(event) > value)
+            value = EVENT_VALUE(event);
     }
     return value + 1;
 }

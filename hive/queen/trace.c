@@ -78,7 +78,7 @@ static bool is_repetition(const struct trace_event *event, const struct trace_ev
 {
     if (event->kind == HIVE_EVENT_PRE_VOTE && event->peer)
         return false; /* it had a leader again, and has lost it */
-    if (event->kind >= HIVE_EVENT_BEHIND)
+    if (event_is_in(event->kind, EVENTS_OF_REPLICATION))
         return false; /* trace_replication.c limits these itself */
     return before->kind == event->kind && before->term == event->term && before->peer == event->peer &&
            before->from == event->from &&

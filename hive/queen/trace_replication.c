@@ -19,7 +19,7 @@ static void add_step(struct trace *trace, enum hive_event_kind kind, raft_id pee
     event.kind = kind;
     event.peer = peer == trace->self && kind != HIVE_EVENT_STORED ? 0 : peer;
     event.term = trace->followed.term;
-    event.to = trace->followed.index;
+    EVENT_ENTRY_INDEX(&event) = trace->followed.index;
     trace_add_event(trace, &event);
 }
 
@@ -66,9 +66,9 @@ void trace_replication_write(struct trace *trace, const struct raft *raft, const
         trace->is_followed_committed = false;
         for (size_t k = 0; k < HIVE_QUEENS; k++)
             trace->peers[k].is_sent = false;
-        add_step(trace, HIVE_EVENT_APPENDED, raft_leader(raft),
-                 (struct trace_event){.from = value,
-                                      .voters = (int)raft_configuration_voters(raft_configuration(raft))});
+        struct trace_event event = {.voters = (int)raft_configuration_voters(raft_configuration(raft))};
+        EVENT_VALUE(&event) = value;
+        add_step(trace, HIVE_EVENT_APPENDED, raft_leader(raft), event);
     }
 }
 
@@ -88,10 +88,11 @@ void trace_replication_request(struct trace *trace, const struct raft_message *r
     const struct raft_append_entries *append = &request->append_entries;
     struct trace_peer *peer = peer_of(trace, request->to);
     raft_index next = append->prev_log_index + 1, followed = trace->followed.index;
-    if (peer->has_rejected)
-        trace_add_event(
-            trace, &(struct trace_event){
-                       .kind = HIVE_EVENT_MISMATCH, .term = request->term, .peer = peer->id, .from = next});
+    if (peer->has_rejected) {
+        struct trace_event event = {.kind = HIVE_EVENT_MISMATCH, .term = request->term, .peer = peer->id};
+        EVENT_NEXT_INDEX(&event) = next;
+        trace_add_event(trace, &event);
+    }
     peer->has_rejected = false;
     if (!peer->is_sent && next <= followed && followed < next + append->entry_count) {
         peer->is_sent = true;
@@ -130,7 +131,6 @@ void trace_replication_reply(struct trace *trace, const struct raft *raft, const
     trace_replication_commit(trace, raft); /* an earlier reply of this turn may have made the majority */
 
     struct trace_peer *peer = peer_of(trace, reply->from);
-    struct trace_event event = {.term = reply->term, .peer = peer->id};
     raft_index match = result->success ? result->match_index : 0, followed = trace->followed.index;
     bool is_behind = !result->success || (status.is_silent && match < raft_last_index(raft));
     bool lacks_followed = status.match < followed;
@@ -138,9 +138,9 @@ void trace_replication_reply(struct trace *trace, const struct raft *raft, const
         peer->goal = raft_last_index(raft);
         peer->catch_ups++;
         peer->is_sent = false;
-        event.kind = HIVE_EVENT_BEHIND;
-        event.from = status.next;
-        event.to = status.match;
+        struct trace_event event = {.kind = HIVE_EVENT_BEHIND, .term = reply->term, .peer = peer->id};
+        EVENT_NEXT_INDEX(&event) = status.next;
+        EVENT_MATCH_INDEX(&event) = status.match;
         trace_add_event(trace, &event);
     }
     peer->has_rejected |= peer->goal && !result->success;
@@ -150,9 +150,8 @@ void trace_replication_reply(struct trace *trace, const struct raft *raft, const
     if (peer->goal && match >= peer->goal) {
         peer->goal = 0;
         peer->has_rejected = false;
-        event.kind = HIVE_EVENT_CAUGHT_UP;
-        event.from = 0;
-        event.to = match;
+        struct trace_event event = {.kind = HIVE_EVENT_CAUGHT_UP, .term = reply->term, .peer = peer->id};
+        EVENT_MATCH_INDEX(&event) = match;
         trace_add_event(trace, &event);
     }
 }

@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "client/replication_events.h"
 #include "client/story.h"
 
 #define NAME_COLUMNS 9
@@ -62,7 +63,7 @@ static void observe(const struct model *model, struct hive_story *story)
 static bool has_events_of_queens(const struct hive_story *story)
 {
     for (size_t i = 0; i < story->count; i++)
-        if (story->items[i].kind < HIVE_EVENT_KILLED)
+        if (event_is_in(story->items[i].kind, EVENTS_OF_ELECTIONS))
             return true;
     return false;
 }
@@ -123,7 +124,7 @@ static void find_write(const struct model *model, const struct hive_event *reque
                        struct write_diagram *write)
 {
     const struct hive_event *first = model->story.items;
-    while (first->kind != HIVE_EVENT_WRITE_SENT || first->from != request->from)
+    while (first->kind != HIVE_EVENT_WRITE_SENT || EVENT_VALUE(first) != EVENT_VALUE(request))
         first++;
     add_lanes(model, &write->lanes);
     write_find(write, &model->story, first, election_settled_us(model->unix_ms * 1000, model->slow));

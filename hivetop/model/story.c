@@ -157,13 +157,14 @@ static void forget_old_writes(struct hive_story *story, uint64_t value)
 {
     size_t end = 0, kept = 0;
     for (size_t i = 0; i < story->count; i++)
-        if (story->items[i].kind == HIVE_EVENT_WRITE_SENT && story->items[i].from + WRITES_KEPT <= value)
+        if (story->items[i].kind == HIVE_EVENT_WRITE_SENT &&
+            EVENT_VALUE(&story->items[i]) + WRITES_KEPT <= value)
             end = i;
     for (size_t i = 0; i < story->count; i++) {
         const struct hive_event *event = &story->items[i];
         bool names_entry = event->kind == HIVE_EVENT_APPENDED && !event->peer[0];
-        if (i >= end || event->kind < HIVE_EVENT_APPENDED ||
-            (names_entry && event->from + ENTRIES_KEPT > value))
+        if (i >= end || !event_is_in(event->kind, EVENTS_OF_WRITE) ||
+            (names_entry && EVENT_VALUE(event) + ENTRIES_KEPT > value))
             story->items[kept++] = *event;
     }
     story->count = kept;
@@ -175,11 +176,11 @@ static void add_to_story(struct model *model, const struct hive_event *event, bo
     use_name(model, named.node);
     use_name(model, named.peer);
     if (event->kind == HIVE_EVENT_WRITE_SENT)
-        forget_old_writes(&model->story, event->from);
+        forget_old_writes(&model->story, EVENT_VALUE(event));
     const struct hive_event *added = hive_story_add(&model->story, &named);
     model->has_open_story |= added != NULL;
-    if (added &&
-        (event->kind < HIVE_EVENT_APPENDED || looks[event->kind].is_shown)) /* the diagram has the rest */
+    /* The other events of a write appear only in its diagram. */
+    if (added && (!event_is_in(event->kind, EVENTS_OF_WRITE) || looks[event->kind].is_shown))
         show_event(model, added, is_missed);
 }
 
@@ -189,7 +190,7 @@ void model_take_story(struct model *model, struct node *node, const struct hive_
         model, &(struct update){.kind = UPDATE_STORY, .node = node, .events = events, .event_count = count});
     for (size_t i = 0; i < count; i++)
         add_to_story(model, &events[i], false);
-    if (count == 1 && events->kind >= HIVE_EVENT_WRITE_SENT)
+    if (count == 1 && event_is_in(events->kind, EVENTS_OF_WRITER))
         return; /* the event is the dashboard's own */
     node->events_taken = count > 0 ? events[count - 1].number : 0;
     if (node->events_taken < node->health.last_event) /* some were lost, or not understood */

@@ -92,8 +92,7 @@ static void copy_launcher_events(const struct model *model, struct hive_cluster_
     file->events = hive_calloc(count + 1, sizeof *file->events);
     for (size_t i = count; i-- > 0 && highest > 0;) {
         const struct hive_event *event = &model->story.items[i];
-        if (event->kind >= HIVE_EVENT_KILLED && event->kind <= HIVE_EVENT_CLIENT &&
-            event->number <= highest) {
+        if (event_is_in(event->kind, EVENTS_OF_LAUNCHER) && event->number <= highest) {
             file->events[--first] = *event;
             highest = event->number - 1;
         }
@@ -181,7 +180,7 @@ static void write_story(struct recording_writer *writer, const struct model *mod
     size_t count = 0;
     for (size_t i = 0; i < model->story.count; i++) {
         const struct hive_event *event = &model->story.items[i];
-        bool is_of_queen = event->kind < HIVE_EVENT_KILLED || event->kind >= HIVE_EVENT_BEHIND;
+        bool is_of_queen = event_is_in(event->kind, EVENTS_OF_ELECTIONS | EVENTS_OF_REPLICATION);
         if (is_of_queen && strcmp(event->node, node->name) == 0)
             events[count++] = *event;
     }

@@ -40,8 +40,9 @@ static uint64_t written_value(const struct hive_story *story, uint64_t index, ui
 {
     uint64_t value = 0;
     for (const struct hive_event *event = story->items; event < story->items + story->count; event++)
-        if (event->kind == HIVE_EVENT_APPENDED && event->to == index && (!term || event->term == term))
-            value = MAX(value, event->from);
+        if (event->kind == HIVE_EVENT_APPENDED && EVENT_ENTRY_INDEX(event) == index &&
+            (!term || event->term == term))
+            value = MAX(value, EVENT_VALUE(event));
     return value;
 }
 

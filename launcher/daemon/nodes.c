@@ -11,6 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "client/replication_events.h"
 #include "control/cluster_status.h"
 #include "daemon/grace.h"
 #include "daemon/joining.h"
@@ -202,8 +203,9 @@ void nodes_remove(struct nodes *nodes, size_t at)
 /* Signals are sent again until they have their effect. */
 static bool is_repeated(const struct hive_cluster_file *file, const struct hive_event *event)
 {
-    for (size_t i = file->event_count; event->kind < HIVE_EVENT_CUT && i-- > 0;) {
-        if (strcmp(file->events[i].node, event->node) == 0 && file->events[i].kind < HIVE_EVENT_CUT)
+    for (size_t i = file->event_count; event_is_in(event->kind, EVENTS_OF_PROCESSES) && i-- > 0;) {
+        if (strcmp(file->events[i].node, event->node) == 0 &&
+            event_is_in(file->events[i].kind, EVENTS_OF_PROCESSES))
             return file->events[i].kind == event->kind;
     }
     return false;

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "base/reason.h"
+#include "client/replication_events.h"
 #include "client/story.h"
 
 /* The ways in which a cause can be related to its effect. All flags of a rule must hold. */
@@ -88,8 +89,8 @@ static const struct hive_event *loss_of_leader(const struct hive_story *story,
     bool is_any = effect->kind == HIVE_EVENT_FOLLOWER; /* a leader without a majority */
     for (const struct hive_event *event = effect; event > story->items;) {
         event--;
-        bool is_link = event->kind >= HIVE_EVENT_CUT && event->kind <= HIVE_EVENT_HEALED;
-        if (event->kind < HIVE_EVENT_KILLED || event->kind > HIVE_EVENT_HEALED)
+        bool is_link = event_is_in(event->kind, EVENTS_OF_LINKS);
+        if (!event_is_in(event->kind, EVENTS_OF_FAULTS))
             continue;
         bool concerns = is_any ? !is_link || story_has_name(event->node, effect->node) ||
                                      story_has_name(event->peer, effect->node)

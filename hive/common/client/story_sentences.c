@@ -1,4 +1,5 @@
 /* A sentence for each event. It says why if the cause is a property of the event itself. */
+#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -191,22 +192,27 @@ void hive_story_describe(const struct hive_story *story, const struct hive_event
         snprintf(text, bytes, "term %llu: %snobody won", term, event->voters > 1 ? "split vote, " : "");
         break;
     case HIVE_EVENT_BEHIND:
-        snprintf(text, bytes, "%s answers; %s guesses next index %llu", peer, node, from);
+        snprintf(text, bytes, "%s answers; %s guesses next index %" PRIu64, peer, node,
+                 EVENT_NEXT_INDEX(event));
         break;
     case HIVE_EVENT_MISMATCH:
-        snprintf(text, bytes, "%s rejects the entries of %s: next index %llu", peer, node, from);
+        snprintf(text, bytes, "%s rejects the entries of %s: next index %" PRIu64, peer, node,
+                 EVENT_NEXT_INDEX(event));
         break;
     case HIVE_EVENT_CAUGHT_UP:
-        snprintf(text, bytes, "%s has caught up with %s to match index %llu", peer, node, to);
+        snprintf(text, bytes, "%s has caught up with %s to match index %" PRIu64, peer, node,
+                 EVENT_MATCH_INDEX(event));
         break;
     case HIVE_EVENT_WRITE_DONE:
-        snprintf(text, bytes, "%s acknowledged x=%llu as entry %llu", node, from, to);
+        snprintf(text, bytes, "%s acknowledged x=%" PRIu64 " as entry %" PRIu64, node, EVENT_VALUE(event),
+                 EVENT_ENTRY_INDEX(event));
         break;
     case HIVE_EVENT_WRITE_REFUSED:
-        snprintf(text, bytes, "%s did not take x=%llu: %s", node, from, event->reason);
+        snprintf(text, bytes, "%s did not take x=%" PRIu64 ": %s", node, EVENT_VALUE(event), event->reason);
         break;
     case HIVE_EVENT_WRITE_UNKNOWN:
-        snprintf(text, bytes, "%s did not acknowledge x=%llu: outcome unknown", node, from);
+        snprintf(text, bytes, "%s did not acknowledge x=%" PRIu64 ": outcome unknown", node,
+                 EVENT_VALUE(event));
         break;
     default: /* the other steps of a write are only drawn */
         break;

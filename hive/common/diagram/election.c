@@ -102,7 +102,8 @@ static void find_bounds(struct search *search)
 
     bool is_over = election->is_won || search->outcome->kind == HIVE_EVENT_NOBODY_WON;
     search->end = search->outcome + 1;
-    while (search->end < story_end(search->story) && !(is_over && scene_is_fault(search->end)))
+    while (search->end < story_end(search->story) &&
+           !(is_over && event_is_in(search->end->kind, EVENTS_OF_FAULTS)))
         search->end++;
 }
 
@@ -160,7 +161,7 @@ static void add_own_step(struct election *election, const struct hive_event *eve
 {
     bool steps_down = event->kind == HIVE_EVENT_FOLLOWER &&
                       hive_reason_of(event) == HIVE_REASON_MAJORITY_LOST && event->term < election->term;
-    if ((scene_is_fault(event) || steps_down) && scene_victims(&election->lanes, event))
+    if ((event_is_in(event->kind, EVENTS_OF_FAULTS) || steps_down) && scene_victims(&election->lanes, event))
         add_step(election, steps_down ? ELECTION_STEP_DOWN : ELECTION_FAULT, event, LANES_NONE,
                  scene_victims(&election->lanes, event));
     if (!has_own_term(election, event))
@@ -393,8 +394,7 @@ void election_find(struct election *election, const struct hive_story *story,
         add_own_step(election, event);
     add_trigger(election);
     for (const struct hive_event *event = story->items; event < search.end; event++)
-        if (event->kind >= HIVE_EVENT_WOULD_VOTE && event->kind <= HIVE_EVENT_GOT_VOTE &&
-            has_own_term(election, event))
+        if (event_is_in(event->kind, EVENTS_OF_VOTES) && has_own_term(election, event))
             add_answer(&search, event);
     for (const struct hive_event *event = search.end; election->is_won && event < story_end(story); event++)
         if (event->kind == HIVE_EVENT_VOTED && event->term == election->term)

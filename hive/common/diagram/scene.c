@@ -19,16 +19,6 @@ lanes_set scene_lane(const struct lanes *lanes, const char *name)
 
 /* ---- faults ---- */
 
-bool scene_is_fault(const struct hive_event *event)
-{
-    return event->kind >= HIVE_EVENT_KILLED && event->kind <= HIVE_EVENT_HEALED;
-}
-
-static bool is_about_links(const struct hive_event *event)
-{
-    return event->kind >= HIVE_EVENT_CUT && event->kind <= HIVE_EVENT_HEALED;
-}
-
 lanes_set scene_lanes(const struct lanes *lanes, const char *names)
 {
     lanes_set side = 0;
@@ -40,7 +30,7 @@ lanes_set scene_lanes(const struct lanes *lanes, const char *names)
 
 lanes_set scene_victims(const struct lanes *lanes, const struct hive_event *event)
 {
-    if (!is_about_links(event))
+    if (!event_is_in(event->kind, EVENTS_OF_LINKS))
         return scene_lane(lanes, event->node);
     lanes_set one = scene_lanes(lanes, event->node), other = scene_lanes(lanes, event->peer);
     if (lanes_size(one) == 1 && lanes_size(other) == 1)

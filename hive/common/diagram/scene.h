@@ -3,8 +3,8 @@
 #ifndef DIAGRAM_SCENE_H
 #define DIAGRAM_SCENE_H
 
+#include "client/replication_events.h"
 #include "diagram/lanes.h"
-#include "hive/events.h"
 
 /* The processes and links at one moment. */
 struct lanes_scene {
@@ -16,9 +16,6 @@ struct lanes_scene {
 lanes_set scene_lane(const struct lanes *lanes, const char *name);
 /* Returns the lanes of the nodes in `names`, a list such as "q1, q2". An empty list stands for all nodes. */
 lanes_set scene_lanes(const struct lanes *lanes, const char *names);
-
-/* Returns true if the event is a fault of a node or link, or the end of such a fault. */
-bool scene_is_fault(const struct hive_event *event);
 
 /* Returns the lanes that an event is about: its node or, for an event about links, the smaller side. For a
  * single link, these are both ends. */

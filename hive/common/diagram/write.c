@@ -64,11 +64,6 @@ static void add_step(struct write_diagram *write, enum write_step_kind kind, con
 
 /* ---- the events that concern it ---- */
 
-static bool is_of_entry(const struct hive_event *event)
-{
-    return event->kind >= HIVE_EVENT_APPENDED && event->kind <= HIVE_EVENT_COMMITTED;
-}
-
 static const char *author_of(const struct hive_event *appended)
 {
     return appended->peer[0] ? appended->peer : appended->node;
@@ -79,7 +74,7 @@ static const char *author_of(const struct hive_event *appended)
 static bool is_own_entry(const struct hive_event *appended, const struct hive_event *last)
 {
     if (last->kind == HIVE_EVENT_WRITE_DONE)
-        return appended->to == last->to;
+        return EVENT_ENTRY_INDEX(appended) == EVENT_ENTRY_INDEX(last);
     return last->kind != HIVE_EVENT_WRITE_REFUSED && strcmp(author_of(appended), last->node) == 0;
 }
 
@@ -88,13 +83,13 @@ static void find_entry(struct search *search, const struct hive_event *request)
     struct write_diagram *write = search->write;
     const struct hive_event *last = request;
     for (const struct hive_event *event = request; event < story_end(search->story); event++)
-        if (event->kind >= HIVE_EVENT_WRITE_SENT && event->from == write->value)
+        if (event_is_in(event->kind, EVENTS_OF_WRITER) && EVENT_VALUE(event) == write->value)
             last = event;
     for (const struct hive_event *event = search->story->items; event < story_end(search->story); event++) {
-        if (event->kind != HIVE_EVENT_APPENDED || event->from != write->value ||
+        if (event->kind != HIVE_EVENT_APPENDED || EVENT_VALUE(event) != write->value ||
             event->time_us < write->begin_us - SKEW_US || !is_own_entry(event, last))
             continue;
-        write->index = event->to;
+        write->index = EVENT_ENTRY_INDEX(event);
         write->term = event->term;
         write->voters = event->voters ? event->voters : write->voters;
         search->author = scene_lane(&write->lanes, author_of(event));
@@ -153,7 +148,8 @@ static void take_client_event(struct search *search, const struct hive_event *ev
     if (event->kind == HIVE_EVENT_WRITE_SENT)
         add_step(search->write, WRITE_REQUEST, event, queen, search->client, queen);
     else
-        add_step(search->write, answers[event->kind], event, queen, event->to ? queen : 0, search->client);
+        add_step(search->write, answers[event->kind], event, queen, EVENT_HAS_ANSWER(event) ? queen : 0,
+                 search->client);
 }
 
 static void take_entry_event(struct search *search, const struct hive_event *event, lanes_set node,
@@ -225,15 +221,15 @@ static void take_event(struct search *search, const struct hive_event *event)
     struct write_diagram *write = search->write;
     lanes_set node = scene_lane(&write->lanes, event->node), peer = scene_lane(&write->lanes, event->peer);
     bool is_open = write->index && !search->is_committed && !is_lost(search);
-    if (event->kind >= HIVE_EVENT_WRITE_SENT) {
-        if (event->from == write->value)
+    if (event_is_in(event->kind, EVENTS_OF_WRITER)) {
+        if (EVENT_VALUE(event) == write->value)
             take_client_event(search, event, node);
-    } else if (is_of_entry(event)) {
-        if (node && write->index && event->term == write->term && event->to == write->index)
+    } else if (event_is_in(event->kind, EVENTS_OF_ENTRY)) {
+        if (node && write->index && event->term == write->term && EVENT_ENTRY_INDEX(event) == write->index)
             take_entry_event(search, event, node, peer);
-        else if (is_open && node == search->author && event->to > write->index)
+        else if (is_open && node == search->author && EVENT_ENTRY_INDEX(event) > write->index)
             search->is_countable = false; /* a queen reports only on its newest write */
-    } else if (event->kind >= HIVE_EVENT_BEHIND) {
+    } else if (event_is_in(event->kind, EVENTS_OF_CATCHING_UP)) {
         take_repair_event(search, event, node, peer);
     } else if (event->kind == HIVE_EVENT_DROPPED) {
         take_drop(search, event, node);
@@ -375,7 +371,7 @@ void write_find(struct write_diagram *write, const struct hive_story *story, con
 {
     assert(!write->steps && request >= story->items && request < story_end(story));
     struct search search = {.write = write, .story = story};
-    write->value = request->from;
+    write->value = EVENT_VALUE(request);
     snprintf(write->text, sizeof write->text, "x=%" PRIu64, write->value);
     write->begin_us = request->time_us;
     write->queens = write->voters = write->lanes.count;
@@ -384,10 +380,10 @@ void write_find(struct write_diagram *write, const struct hive_story *story, con
     find_entry(&search, request);
     write->needed = write->voters / 2 + 1;
     for (const struct hive_event *event = story->items; event < story_end(story); event++) {
-        if (scene_is_fault(event))
+        if (event_is_in(event->kind, EVENTS_OF_FAULTS))
             take_fault(&search, event);
-        else if (event >= request || is_of_entry(event)) /* which another host may date too early */
-            take_event(&search, event);
+        else if (event >= request || event_is_in(event->kind, EVENTS_OF_ENTRY))
+            take_event(&search, event); /* another host may date an event of the entry too early */
     }
     sort_steps(write);
     if (is_lost(&search) && !write_step(write, WRITE_SUCCESS)) {

@@ -71,8 +71,8 @@ static void draw_step(struct write_diagram *write, const struct write_step *step
         {"{term}", .number = event->term},
         {"{copies}", .number = (uint64_t)step->copies},
         {"{voters}", .number = (uint64_t)write->voters},
-        {"{next}", .number = event->from},
-        {"{match}", .number = event->to},
+        {"{next}", .number = EVENT_NEXT_INDEX(event)},
+        {"{match}", .number = EVENT_MATCH_INDEX(event)},
         {"{reason}", .text = event->reason},
         {0},
     };
