@@ -43,24 +43,11 @@ const struct health_report *recording_last_health(const struct node *node)
     return node->has_health ? &node->report : &no_health;
 }
 
-/* The node that the line is about, which is added if it is new. */
-static struct node *node_of(struct model *model, const struct recording_line *line, struct hive_error *error)
-{
-    model_add(model, HIVE_ROLE_QUEEN, line->node);
-    struct node *node = model_node(model, line->node);
-    if (!node)
-        hive_error_set(error, -EINVAL, "\"node\" must be an address");
-    return node;
-}
-
-static int apply_health(struct recording_reader *reader, const struct recording_line *line, const cJSON *json,
-                        struct hive_error *error)
+static int apply_health(struct recording_reader *reader, struct node *node, const struct recording_line *line,
+                        const cJSON *json, struct hive_error *error)
 {
     const cJSON *health_json;
     struct health_report report;
-    struct node *node = node_of(&reader->model, line, error);
-    if (!node)
-        return -EINVAL;
     if (!line->flag) {
         model_take_failure(&reader->model, node, line->error_number ? line->error_number : -ECONNREFUSED,
                            line->text ? line->text : "refused");
@@ -90,13 +77,8 @@ static int apply_health(struct recording_reader *reader, const struct recording_
 }
 
 /* A single role change, from the simulator. */
-static int apply_transition(struct recording_reader *reader, const struct recording_line *line,
-                            const cJSON *json, struct hive_error *error)
+static void apply_transition(struct model *model, struct node *node, const struct recording_line *line)
 {
-    (void)json;
-    struct node *node = node_of(&reader->model, line, error);
-    if (!node)
-        return -EINVAL;
     struct health_report report;
     health_report_copy(recording_last_health(node), &report);
     if (report.health.transition_count >= HIVE_TRANSITIONS)
@@ -106,68 +88,45 @@ static int apply_transition(struct recording_reader *reader, const struct record
                                              sizeof *report.health.transitions);
     struct hive_transition *transition = &report.health.transitions[report.health.transition_count++];
     *transition = line->transition;
-    transition->time_ms = reader->model.unix_ms;
+    transition->time_ms = model->unix_ms;
     report.health.ready = true;
     report.health.raft_state = transition->state;
     report.health.term = transition->term;
     memcpy(report.health.address, node->address, sizeof report.health.address);
-    model_take_health(&reader->model, node, &report, 0);
-    return 0;
+    model_take_health(model, node, &report, 0);
 }
 
-static int apply_usage(struct recording_reader *reader, const struct recording_line *line, const cJSON *json,
-                       struct hive_error *error)
+static int apply_usage(struct model *model, struct node *node, const cJSON *json, struct hive_error *error)
 {
     struct hive_usage usage;
-    struct node *node = node_of(&reader->model, line, error);
-    if (!node)
-        return -EINVAL;
     if (!hive_usage_read(hive_json_find(json, "usage"), &usage))
         return hive_error_set(error, -EINVAL, "\"usage\" must be as in /healthz");
-    model_take_usage(&reader->model, node, &usage);
+    model_take_usage(model, node, &usage);
     return 0;
 }
 
-static int apply_stopped(struct recording_reader *reader, const struct recording_line *line,
-                         const cJSON *json, struct hive_error *error)
+/* Applies a line that is about one node. The node is added if it is new. */
+static int apply_to_node(struct recording_reader *reader, enum recording_type type,
+                         const struct recording_line *line, const cJSON *json, struct hive_error *error)
 {
-    (void)json;
-    struct node *node = node_of(&reader->model, line, error);
-    if (node)
-        model_take_stopped(&reader->model, node, line->flag);
-    return node ? 0 : -EINVAL;
-}
+    struct model *model = &reader->model;
+    model_add(model, HIVE_ROLE_QUEEN, line->node);
+    struct node *node = model_node(model, line->node);
+    if (!node)
+        return hive_error_set(error, -EINVAL, "\"node\" must be an address");
 
-static int apply_cluster_file(struct recording_reader *reader, const struct recording_line *line,
-                              const cJSON *json, struct hive_error *error)
-{
-    (void)json, (void)error;
-    model_take_cluster_file(&reader->model, &line->cluster_file);
-    return 0;
-}
-
-static int apply_launcher(struct recording_reader *reader, const struct recording_line *line,
-                          const cJSON *json, struct hive_error *error)
-{
-    (void)json, (void)error;
-    model_take_launcher(&reader->model, line->flag);
-    model_take_suspension(&reader->model, line->is_suspended);
-    return 0;
-}
-
-static int apply_load(struct recording_reader *reader, const struct recording_line *line, const cJSON *json,
-                      struct hive_error *error)
-{
-    (void)json, (void)error;
-    model_take_load(&reader->model, &line->load);
-    return 0;
-}
-
-static int apply_node(struct recording_reader *reader, const struct recording_line *line, const cJSON *json,
-                      struct hive_error *error)
-{
-    (void)json, (void)error;
-    model_add(&reader->model, line->role, line->node);
+    if (type == RECORDING_HEALTH)
+        return apply_health(reader, node, line, json, error);
+    if (type == RECORDING_USAGE)
+        return apply_usage(model, node, json, error);
+    if (type == RECORDING_TRANSITION)
+        apply_transition(model, node, line);
+    else if (type == RECORDING_STOPPED)
+        model_take_stopped(model, node, line->flag);
+    else if (type == RECORDING_STORY)
+        model_take_story(model, node, line->events, line->event_count);
+    else if (type == RECORDING_NAME && line->text)
+        model_take_name(model, node, line->text);
     return 0;
 }
 
@@ -187,15 +146,6 @@ static int apply_action(struct recording_reader *reader, const struct recording_
     return 0;
 }
 
-static int apply_event(struct recording_reader *reader, const struct recording_line *line, const cJSON *json,
-                       struct hive_error *error)
-{
-    (void)json, (void)error;
-    model_take_event(&reader->model, (enum event_level)line->level, "%s%s%s", line->node,
-                     line->node[0] ? " " : "", line->text ? line->text : "");
-    return 0;
-}
-
 static int take_system(struct model *model, const char *name, struct hive_error *error)
 {
     const struct hive_system *sys = hive_system_find(name);
@@ -205,113 +155,83 @@ static int take_system(struct model *model, const char *name, struct hive_error 
     return 0;
 }
 
-static int apply_system(struct recording_reader *reader, const struct recording_line *line, const cJSON *json,
-                        struct hive_error *error)
+static void apply_members(struct model *model, const struct recording_line *line, const cJSON *json)
 {
-    (void)json;
-    return take_system(&reader->model, line->text ? line->text : "", error);
-}
-
-static int apply_name(struct recording_reader *reader, const struct recording_line *line, const cJSON *json,
-                      struct hive_error *error)
-{
-    (void)json;
-    struct node *node = node_of(&reader->model, line, error);
-    if (node && line->text)
-        model_take_name(&reader->model, node, line->text);
-    return node ? 0 : -EINVAL;
-}
-
-static int apply_note(struct recording_reader *reader, const struct recording_line *line, const cJSON *json,
-                      struct hive_error *error)
-{
-    (void)json, (void)error;
-    (line->flag ? model_take_violation : model_take_note)(&reader->model, line->unix_ms, line->text);
-    return 0;
-}
-
-static int apply_story(struct recording_reader *reader, const struct recording_line *line, const cJSON *json,
-                       struct hive_error *error)
-{
-    (void)json;
-    struct node *node = node_of(&reader->model, line, error);
-    if (node)
-        model_take_story(&reader->model, node, line->events, line->event_count);
-    return node ? 0 : -EINVAL;
-}
-
-/* The simulator can run some of its faults again, by their numbers. */
-static int apply_fault(struct recording_reader *reader, const struct recording_line *line, const cJSON *json,
-                       struct hive_error *error)
-{
-    (void)json, (void)error;
-    model_take_event(&reader->model, EVENT_WARNING, "fault %d: %s", line->fault,
-                     line->text ? line->text : "");
-    return 0;
-}
-
-static int apply_members(struct recording_reader *reader, const struct recording_line *line,
-                         const cJSON *json, struct hive_error *error)
-{
-    (void)error;
     struct hive_buffer text = {0};
     const cJSON *member;
     cJSON_ArrayForEach(member, cJSON_GetObjectItemCaseSensitive(json, "members")) {
         hive_buffer_format(&text, "%s%s", text.size ? ", " : "", json_text(member, "address"));
     }
-    model_take_event(&reader->model, EVENT_INFO, "%s uses the members %s", line->node,
+    model_take_event(model, EVENT_INFO, "%s uses the members %s", line->node,
                      text.size ? text.data : "(empty)");
     hive_buffer_finish(&text);
-    return 0;
 }
 
 /* Another cluster follows. */
-static int apply_reset(struct recording_reader *reader, const struct recording_line *line, const cJSON *json,
-                       struct hive_error *error)
+static void apply_reset(struct model *model)
 {
-    (void)line, (void)json, (void)error;
-    struct model empty = {
-        .sys = reader->model.sys, .now_ms = reader->model.now_ms, .unix_ms = reader->model.unix_ms};
-    model_finish(&reader->model);
-    reader->model = empty;
-    return 0;
+    struct model empty = {.sys = model->sys, .now_ms = model->now_ms, .unix_ms = model->unix_ms};
+    model_finish(model);
+    *model = empty;
 }
 
-static int apply_clock(struct recording_reader *reader, const struct recording_line *line, const cJSON *json,
-                       struct hive_error *error)
+/* Applies a line of this type to the reader's model. Returns 0, or -EINVAL and a message. */
+static int apply_line(struct recording_reader *reader, enum recording_type type,
+                      const struct recording_line *line, const cJSON *json, struct hive_error *error)
 {
-    (void)json, (void)error;
-    reader->model.unix_ms = line->unix_ms;
-    reader->unix_offset_ms = line->unix_ms - reader->model.now_ms;
+    struct model *model = &reader->model;
+    const char *text = line->text ? line->text : "";
+    switch (type) {
+    case RECORDING_HEALTH:
+    case RECORDING_USAGE:
+    case RECORDING_TRANSITION:
+    case RECORDING_STOPPED:
+    case RECORDING_STORY:
+    case RECORDING_NAME:
+        return apply_to_node(reader, type, line, json, error);
+    case RECORDING_ACTION:
+        return apply_action(reader, line, json, error);
+    case RECORDING_SYSTEM:
+        return take_system(model, text, error);
+    case RECORDING_CLUSTER_FILE:
+        model_take_cluster_file(model, &line->cluster_file);
+        break;
+    case RECORDING_LAUNCHER:
+        model_take_launcher(model, line->flag);
+        model_take_suspension(model, line->is_suspended);
+        break;
+    case RECORDING_LOAD:
+        model_take_load(model, &line->load);
+        break;
+    case RECORDING_NODE:
+        model_add(model, line->role, line->node);
+        break;
+    case RECORDING_EVENT:
+    case RECORDING_END:
+        model_take_event(model, (enum event_level)line->level, "%s%s%s", line->node, line->node[0] ? " " : "",
+                         text);
+        break;
+    case RECORDING_NOTE:
+        (line->flag ? model_take_violation : model_take_note)(model, line->unix_ms, line->text);
+        break;
+    case RECORDING_FAULT: /* the simulator can run some of its faults again, by their numbers */
+        model_take_event(model, EVENT_WARNING, "fault %d: %s", line->fault, text);
+        break;
+    case RECORDING_MEMBERS:
+        apply_members(model, line, json);
+        break;
+    case RECORDING_RESET:
+        apply_reset(model);
+        break;
+    case RECORDING_CLOCK:
+        model->unix_ms = line->unix_ms;
+        reader->unix_offset_ms = line->unix_ms - model->now_ms;
+        break;
+    case RECORDING_TYPES:
+        break;
+    }
     return 0;
 }
-
-typedef int line_applier(struct recording_reader *reader, const struct recording_line *line,
-                         const cJSON *json, struct hive_error *error);
-
-/* clang-format off */
-static line_applier *const appliers[RECORDING_TYPES] = {
-    [RECORDING_HEALTH]       = apply_health,
-    [RECORDING_STOPPED]      = apply_stopped,
-    [RECORDING_CLUSTER_FILE] = apply_cluster_file,
-    [RECORDING_LAUNCHER]     = apply_launcher,
-    [RECORDING_NODE]         = apply_node,
-    [RECORDING_ACTION]       = apply_action,
-    [RECORDING_EVENT]        = apply_event,
-    [RECORDING_NOTE]         = apply_note,
-    [RECORDING_STORY]        = apply_story,
-    [RECORDING_SYSTEM]       = apply_system,
-    [RECORDING_NAME]         = apply_name,
-    [RECORDING_LOAD]         = apply_load,
-    [RECORDING_USAGE]        = apply_usage,
-    [RECORDING_RESET]        = apply_reset,
-    [RECORDING_CLOCK]        = apply_clock,
-    [RECORDING_TRANSITION]   = apply_transition,
-    [RECORDING_MEMBERS]      = apply_members,
-    [RECORDING_FAULT]        = apply_fault,
-    [RECORDING_END]          = apply_event,
-};
-/* clang-format on */
 
 /* ---- reading ---- */
 
@@ -373,7 +293,7 @@ cJSON *recording_parse(const struct recording_reader *reader, const char *line, 
 int recording_apply(struct recording_reader *reader, const cJSON *json, int64_t at_ms,
                     struct hive_error *error)
 {
-    int type = 0;
+    enum recording_type type = 0;
     const char *name = json_text(json, "type");
     recording_set_time(reader, at_ms);
     while (type < RECORDING_TYPES && strcmp(recording_layouts[type].name, name) != 0)
@@ -383,7 +303,7 @@ int recording_apply(struct recording_reader *reader, const cJSON *json, int64_t 
     struct recording_line line = {.level = EVENT_INFO};
     int result = hive_json_read(json, recording_layouts[type].fields, &line, error);
     if (!result)
-        result = appliers[type](reader, &line, json, error);
+        result = apply_line(reader, type, &line, json, error);
     hive_json_finish(recording_layouts[type].fields, &line);
     return result;
 }
