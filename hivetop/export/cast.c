@@ -37,16 +37,12 @@ static void append_row(struct hive_buffer *text, const struct cells *cells, int 
     }
 }
 
-static void begin_line(struct animation *animation, int64_t at_ms, char type)
+/* Writes the line for an output (`type` 'o') or a marker ('m'). */
+static void write_line(struct animation *animation, int64_t at_ms, char type, const char *text, size_t bytes)
 {
     hive_buffer_format(&animation->out, "[%" PRId64 ".%03d, \"%c\", ", at_ms / 1000, (int)(at_ms % 1000),
                        type);
-}
-
-static void write_output(struct animation *animation, int64_t at_ms, const struct hive_buffer *text)
-{
-    begin_line(animation, at_ms, 'o');
-    hive_json_append_string(&animation->out, text->data, text->size);
+    hive_json_append_string(&animation->out, text, bytes);
     hive_buffer_append_text(&animation->out, "]\n");
 }
 
@@ -73,15 +69,12 @@ void cast_add(struct animation *animation, const struct cells *cells)
             append_row(&text, cells, row);
     }
     if (text.size)
-        write_output(animation, at_ms, &text);
+        write_line(animation, at_ms, 'o', text.data, text.size);
     hive_buffer_finish(&text);
     for (size_t i = 0; i < animation->moment_count; i++) {
         const struct moment *moment = &animation->moments[i];
-        if (moment->frame != animation->count)
-            continue;
-        begin_line(animation, at_ms, 'm');
-        hive_json_append_string(&animation->out, moment->text, strlen(moment->text));
-        hive_buffer_append_text(&animation->out, "]\n");
+        if (moment->frame == animation->count)
+            write_line(animation, at_ms, 'm', moment->text, strlen(moment->text));
     }
 }
 
@@ -90,6 +83,6 @@ void cast_finish(struct animation *animation)
 {
     struct hive_buffer text = {0};
     hive_buffer_format(&text, "\033[0m\033[%d;1H\033[?25h", animation->rows);
-    write_output(animation, animation->times_ms[animation->count], &text);
+    write_line(animation, animation->times_ms[animation->count], 'o', text.data, text.size);
     hive_buffer_finish(&text);
 }

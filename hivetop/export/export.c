@@ -51,25 +51,14 @@ int export_check_path(const char *path, struct hive_error *error)
                                 "--export takes a file that ends in .cast, .svg or .html, not \"%s\"", path);
 }
 
-static void append_rune(struct hive_buffer *out, wchar_t rune)
-{
-    unsigned code = (unsigned)rune;
-    char bytes[4];
-    size_t count = code < 0x80 ? 1 : code < 0x800 ? 2 : code < 0x10000 ? 3 : 4;
-    if (code == 0)
-        return;
-    for (size_t i = count - 1; i > 0; i--, code >>= 6)
-        bytes[i] = (char)(0x80 | (code & 0x3f));
-    static const unsigned char marks[] = {0, 0, 0xc0, 0xe0, 0xf0};
-    bytes[0] = (char)(marks[count] | code);
-    hive_buffer_append(out, bytes, count);
-}
-
 void export_append_cell(struct hive_buffer *out, const struct cell *cell)
 {
     wchar_t runes[1 + CELL_ACCENTS];
-    for (int i = 0, count = cell_runes(cell, runes); i < count; i++)
-        append_rune(out, runes[i]);
+    for (int i = 0, count = cell_runes(cell, runes); i < count; i++) {
+        char text[RUNE_TEXT_BYTES];
+        rune_encode(runes[i], text);
+        hive_buffer_append_text(out, text);
+    }
 }
 
 bool export_row_differs(const struct cells *a, const struct cells *b, int row)

@@ -214,8 +214,7 @@ static void read_end(struct message_file *file, int64_t size)
     hive_buffer_clear(&file->partial);
     file->begin = start;
     file->end = start + (int64_t)bytes;
-    if (bytes > 0)
-        add_bytes(file, piece.data, bytes);
+    add_bytes(file, piece.data, bytes);
     set_order(file, file->first);
     hive_buffer_finish(&piece);
 }
@@ -263,8 +262,7 @@ static unsigned read_new(struct message_file *file)
         changes |= file->is_partial_shown ? MESSAGE_FILE_CHANGED : MESSAGE_FILE_GREW;
         hide_partial(file);
         size_t bytes = hive_log_reader_read(&file->reader, file->end, size, &piece);
-        if (bytes > 0)
-            add_bytes(file, piece.data, bytes);
+        add_bytes(file, piece.data, bytes);
         file->end += (int64_t)bytes;
         hive_buffer_finish(&piece);
     }
@@ -345,8 +343,7 @@ unsigned message_file_read_older(struct message_file *file)
                                    .reader.changed_ms = file->reader.changed_ms};
     memcpy(earlier.name, file->name, sizeof earlier.name);
     size_t bytes = hive_log_reader_read(&file->reader, start, file->begin, &piece);
-    if (bytes > 0)
-        add_bytes(&earlier, piece.data, bytes);
+    add_bytes(&earlier, piece.data, bytes);
     if (earlier.partial.size > 0)
         append_partial(&earlier);
     put_before(file, &earlier);

@@ -83,14 +83,8 @@ static bool is_match(struct message *line, const struct message_filter *filter)
 static void show_last(struct message_list *list, struct message *line)
 {
     if (list->last == list->capacity) {
-        size_t capacity = list->capacity + list->capacity / 2 + SLACK;
-        struct message **shown = hive_calloc(capacity, sizeof *shown);
-        if (list->last > list->first)
-            memcpy(shown + list->first, list->shown + list->first,
-                   (list->last - list->first) * sizeof *shown);
-        free(list->shown);
-        list->shown = shown;
-        list->capacity = capacity;
+        list->capacity += list->capacity / 2 + SLACK;
+        list->shown = hive_realloc(list->shown, list->capacity, sizeof *list->shown);
     }
     size_t at = list->last++;
     for (; at > list->first && message_compare(list->shown[at - 1], line) > 0; at--)

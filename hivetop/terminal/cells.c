@@ -37,6 +37,17 @@ struct cell *cells_at(const struct cells *cells, int column, int row)
     return &cells->grid[(size_t)row * (size_t)cells->columns + (size_t)column];
 }
 
+void rune_encode(wchar_t rune, char text[RUNE_TEXT_BYTES])
+{
+    static const unsigned char marks[] = {0, 0, 0xc0, 0xe0, 0xf0};
+    unsigned code = (unsigned)rune;
+    size_t count = code < 0x80 ? 1 : code < 0x800 ? 2 : code < 0x10000 ? 3 : 4;
+    for (size_t i = count - 1; i > 0; i--, code >>= 6)
+        text[i] = (char)(0x80 | (code & 0x3f));
+    text[0] = (char)(marks[count] | code);
+    text[count] = '\0';
+}
+
 int cell_runes(const struct cell *cell, wchar_t *runes)
 {
     int count = 0;

@@ -80,6 +80,11 @@ void cells_finish(struct cells *cells);
 /* Writes the characters of the cell to `runes`, which has room for 1 + CELL_ACCENTS. Returns their number. */
 int cell_runes(const struct cell *cell, wchar_t *runes);
 
+#define RUNE_TEXT_BYTES 5
+
+/* Writes the character to `text` as UTF-8, whatever the locale is. The character 0 gives an empty text. */
+void rune_encode(wchar_t rune, char text[RUNE_TEXT_BYTES]);
+
 /* The cell, or NULL outside of the grid. */
 struct cell *cells_at(const struct cells *cells, int column, int row);
 

@@ -5,6 +5,7 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "terminal/cells.h"
 #include "terminal/keyboard.h"
 
 /* Returns true if the byte is a continuation byte of UTF-8. */
@@ -59,24 +60,10 @@ void line_insert(char *text, size_t capacity, size_t behind, const char *more)
 }
 
 /* Encodes the code point `rune` as UTF-8, and inserts it at the cursor. */
-static void insert_character(char *text, size_t capacity, size_t behind, unsigned rune)
+static void insert_character(char *text, size_t capacity, size_t behind, wchar_t rune)
 {
-    char bytes[5] = "";
-    size_t count = 0;
-    if (rune < 0x80) {
-        bytes[count++] = (char)rune;
-    } else if (rune < 0x800) {
-        bytes[count++] = (char)(0xc0 | rune >> 6);
-    } else if (rune < 0x10000) {
-        bytes[count++] = (char)(0xe0 | rune >> 12);
-        bytes[count++] = (char)(0x80 | (rune >> 6 & 0x3f));
-    } else {
-        bytes[count++] = (char)(0xf0 | rune >> 18);
-        bytes[count++] = (char)(0x80 | (rune >> 12 & 0x3f));
-        bytes[count++] = (char)(0x80 | (rune >> 6 & 0x3f));
-    }
-    if (rune >= 0x80)
-        bytes[count++] = (char)(0x80 | (rune & 0x3f));
+    char bytes[RUNE_TEXT_BYTES];
+    rune_encode(rune, bytes);
     line_insert(text, capacity, behind, bytes);
 }
 
@@ -131,7 +118,7 @@ enum line_result line_key(char *text, size_t capacity, size_t *behind, int key)
         if (key < ' ' || (key >= 0x80 && key < 0xa0) ||
             key >= KEYS_UP) /* control characters and other keys */
             return LINE_NOT_MINE;
-        insert_character(text, capacity, *behind, (unsigned)key);
+        insert_character(text, capacity, *behind, (wchar_t)key);
         return LINE_EDITED;
     }
     memmove(text + from, text + to, end - to + 1);
