@@ -73,12 +73,11 @@ static struct action_request *new_request(struct action_client *client)
 /* The leader, or NULL and a message. */
 static const struct node *find_leader(struct action_client *client)
 {
-    struct summary summary;
-    summary_of(client->model, &summary);
-    if (!summary.leader)
+    const struct node *leader = summary_leader(client->model);
+    if (!leader)
         ui_set_status(client->ui, client->model, EVENT_WARNING,
                       "there is no leader now, so nothing was changed; the second line says why");
-    return summary.leader;
+    return leader;
 }
 
 static void send_write(struct action_client *client, const char *address)

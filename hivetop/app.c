@@ -235,9 +235,7 @@ static void follow_replacement(struct app *app)
     bool is_idle = app->ui.top->screen->kind == SCREEN_FULL && ui_is_now(&app->ui);
     if (!app->source.is_replaced || !app->model.has_launcher || !is_idle)
         return;
-    struct summary summary;
-    summary_of(&app->model, &summary);
-    if (summary.leader) {
+    if (summary_leader(&app->model)) {
         char cluster[HIVE_NAME_BYTES];
         memcpy(cluster, app->source.cluster, sizeof cluster);
         app_switch(app, cluster);

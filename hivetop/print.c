@@ -110,7 +110,9 @@ static void print_json(const struct app *app)
     hive_buffer_finish(&text);
 }
 
-static bool print_frame(struct app *app, const struct app_options *options, bool is_further)
+/* Prints one frame. Returns 0, or -EIO and a message. */
+static int print_frame(struct app *app, const struct app_options *options, bool is_further,
+                       struct hive_error *error)
 {
     if (is_further && !options->is_json)
         putchar('\n');
@@ -118,7 +120,9 @@ static bool print_frame(struct app *app, const struct app_options *options, bool
         print_json(app);
     else
         print_text(app);
-    return fflush(stdout) == 0 && !ferror(stdout);
+    if (fflush(stdout) || ferror(stdout))
+        return hive_error_set(error, -EIO, "cannot write to standard output");
+    return 0;
 }
 
 static bool anybody_answered(const struct model *model)
@@ -163,10 +167,8 @@ static int print_replay(struct app *app, const struct app_options *options, stru
     playback->is_running = false;
     for (int64_t i = 0; i < count; i++, at_ms += app->ui.interval_ms) {
         playback_go(playback, &app->ui, at_ms);
-        if (!print_frame(app, options, i > 0)) {
-            hive_error_set(error, -EIO, "cannot write to standard output");
+        if (print_frame(app, options, i > 0, error))
             return HIVE_EXIT_FAILED;
-        }
         if (at_ms >= end_ms)
             break;
     }
@@ -206,10 +208,8 @@ int app_run_print(struct app *app, const struct app_options *options, struct hiv
         if (i > 0)
             wait_for_next_frame(app);
         model_set_time(&app->model, hive_clock_monotonic_ms(), hive_clock_unix_ms());
-        if (!print_frame(app, options, i > 0)) {
-            hive_error_set(error, -EIO, "cannot write to standard output");
+        if (print_frame(app, options, i > 0, error))
             return HIVE_EXIT_FAILED;
-        }
     }
     if (is_broken(app, error))
         return HIVE_EXIT_BROKEN;

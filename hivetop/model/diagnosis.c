@@ -147,7 +147,7 @@ static void explain_queen(const struct model *model, const struct summary *summa
         format_append(text, bytes, "%s%s", text[0] ? " " : "", reason);
     else if (!text[0] && !health->ready && !is_electing(health))
         format_append(text, bytes, "not ready");
-    else if (!text[0] && !hive_system_has(model_system(model), SYSTEM_EVENTS) && summary->leader &&
+    else if (!text[0] && !model_supports(model, SYSTEM_EVENTS) && summary->leader &&
              node != summary->leader && summary_is_elsewhere(model, summary->leader, node))
         format_append(text, bytes, "does not follow %s", summary->leader->name);
     else if (!text[0] && node->pace.state == PACE_LAGS)
@@ -233,6 +233,18 @@ static void separate_causes(struct diagnosis *diagnosis)
     if (used)
         diagnosis->ends_cause[used - strlen(": ")] = true;
     format_append(diagnosis->text, sizeof diagnosis->text, "%s", used ? ", " : ": ");
+}
+
+/* Appends a whole cause that names no node to look at. */
+__attribute__((format(printf, 2, 3))) static void add_cause(struct diagnosis *diagnosis, const char *format,
+                                                            ...)
+{
+    separate_causes(diagnosis);
+    size_t used = strlen(diagnosis->text);
+    va_list arguments;
+    va_start(arguments, format);
+    vsnprintf(diagnosis->text + used, sizeof diagnosis->text - used, format, arguments);
+    va_end(arguments);
 }
 
 /* Starts the next cause. The first one decides what to look at. */
@@ -420,9 +432,7 @@ static void append_unwell(const struct model *model, const struct summary *summa
         diagnosis->text[before] = '\0';
         size_t kept = before ? before - strlen(": ") : 0;
         memset(diagnosis->ends_cause + kept, 0, sizeof diagnosis->ends_cause - kept);
-        separate_causes(diagnosis);
-        format_append(diagnosis->text, sizeof diagnosis->text, "%d %ss have problems", count,
-                      word_for(model, role));
+        add_cause(diagnosis, "%d %ss have problems", count, word_for(model, role));
     }
 }
 
@@ -434,15 +444,12 @@ static void append_tasks(const struct summary *summary, struct diagnosis *diagno
         if (!is_about_tasks(&health->warnings[i]))
             continue;
         diagnosis->has_task_problem = true;
-        separate_causes(diagnosis);
-        format_append(diagnosis->text, sizeof diagnosis->text, "%s", health->warnings[i].detail);
+        add_cause(diagnosis, "%s", health->warnings[i].detail);
     }
     if (health && health->tasks.held > 0 &&
         !diagnosis->has_task_problem) { /* up to 1.2.0 without a warning */
         diagnosis->has_task_problem = true;
-        separate_causes(diagnosis);
-        format_append(diagnosis->text, sizeof diagnosis->text,
-                      "tasks from a backup wait for 'hive tasks release --all'");
+        add_cause(diagnosis, "tasks from a backup wait for 'hive tasks release --all'");
     }
 }
 
@@ -454,8 +461,7 @@ static bool append_alarms(const struct summary *summary, struct diagnosis *diagn
         if (!summary_is_alarm(warning))
             continue;
         has_alarm = true;
-        separate_causes(diagnosis);
-        format_append(diagnosis->text, sizeof diagnosis->text, "%s", warning->detail);
+        add_cause(diagnosis, "%s", warning->detail);
     }
     if (has_alarm && summary->alarmer->report.parts.remedy[0]) {
         memset(diagnosis->ends_cause, 0,
@@ -481,10 +487,8 @@ static void append_addressless(const struct model *model, const struct summary *
         count += !summary->lister->health.peers[i].address[0];
     if (!count)
         return;
-    separate_causes(diagnosis);
-    format_append(diagnosis->text, sizeof diagnosis->text,
-                  "%d %s%s no address that works here (name all with --connect)", count,
-                  model_system(model)->member, count == 1 ? " advertises" : "s advertise");
+    add_cause(diagnosis, "%d %s%s no address that works here (name all with --connect)", count,
+              model_system(model)->member, count == 1 ? " advertises" : "s advertise");
 }
 
 /* Those of a launcher keep their rows, which say what has happened. One that it has stopped is not lost. */
@@ -511,9 +515,7 @@ static void append_stopped_drones(const struct model *model, const struct summar
     for (size_t i = model->queen_count; i < model->node_count && report->stopped_drone_count == 1; i++)
         if (node_has_ended(model->nodes[i]) && strcmp(model->nodes[i]->name, report->last_stopped_drone) == 0)
             return;
-    separate_causes(diagnosis);
-    format_append(diagnosis->text, sizeof diagnosis->text, "the drone %s was stopped",
-                  report->last_stopped_drone);
+    add_cause(diagnosis, "the drone %s was stopped", report->last_stopped_drone);
     if (report->stopped_drone_count > 1)
         format_append(diagnosis->text, sizeof diagnosis->text, ", like %d more",
                       report->stopped_drone_count - 1);
@@ -525,25 +527,15 @@ static void append_missing_drones(const struct model *model, const struct summar
 {
     const struct node *leader = summary->leader;
     int lost = count_lost_without_row(model, summary);
-    if (lost) {
-        separate_causes(diagnosis);
-        format_append(diagnosis->text, sizeof diagnosis->text, "%d drone%s lost (see 'hive status')", lost,
-                      lost == 1 ? " is" : "s are");
-    }
-    if (summary->has_drones_elsewhere &&
-        (size_t)leader->report.well_drone_count < leader->health.drone_count) {
-        separate_causes(diagnosis);
-        format_append(diagnosis->text, sizeof diagnosis->text,
-                      "a drone may have a warning (see 'hive status')");
-    }
+    if (lost)
+        add_cause(diagnosis, "%d drone%s lost (see 'hive status')", lost, lost == 1 ? " is" : "s are");
+    if (summary->has_drones_elsewhere && (size_t)leader->report.well_drone_count < leader->health.drone_count)
+        add_cause(diagnosis, "a drone may have a warning (see 'hive status')");
     size_t drained = 0;
     while (drained < leader->health.drone_count && leader->health.drones[drained].is_draining)
         drained++;
-    if (drained && drained == leader->health.drone_count) {
-        separate_causes(diagnosis);
-        format_append(diagnosis->text, sizeof diagnosis->text,
-                      "every drone is drained (see 'hive drain --undo')");
-    }
+    if (drained && drained == leader->health.drone_count)
+        add_cause(diagnosis, "every drone is drained (see 'hive drain --undo')");
 }
 
 static void append_causes(const struct model *model, const struct summary *summary,

@@ -80,6 +80,11 @@ const struct hive_system *model_system(const struct model *model)
     return model->sys ? model->sys : hive_systems[0];
 }
 
+bool model_supports(const struct model *model, unsigned features)
+{
+    return hive_system_has(model_system(model), features);
+}
+
 void model_take_system(struct model *model, const struct hive_system *sys)
 {
     if (model->sys != sys)
@@ -89,7 +94,7 @@ void model_take_system(struct model *model, const struct hive_system *sys)
 
 bool model_is_known(const struct model *model, uint64_t figure)
 {
-    return figure > 0 || hive_system_has(model_system(model), SYSTEM_ALL_INDEXES);
+    return figure > 0 || model_supports(model, SYSTEM_ALL_INDEXES);
 }
 
 /* ---- nodes ---- */
@@ -425,12 +430,10 @@ static bool normalize_address(struct model *model, struct node *node, const stru
         arrange(model); /* its name is made from the address */
         return true;
     }
-    for (size_t i = 0; i < model->node_count; i++) {
-        if (model->nodes[i] == node) {
-            remove_at(model, i);
-            break;
-        }
-    }
+    size_t at = 0;
+    while (model->nodes[at] != node)
+        at++;
+    remove_at(model, at);
     arrange(model);
     return false;
 }
@@ -439,8 +442,8 @@ static bool normalize_address(struct model *model, struct node *node, const stru
 static void check(struct model *model, const struct node *node)
 {
     size_t known = model->checks.finding_count;
-    model->checks.lacks_hashes = !hive_system_has(model_system(model), SYSTEM_LOG_HASHES);
-    bool is_guessed = model->checks.is_guessed = !hive_system_has(model_system(model), SYSTEM_EXACT_ROLES);
+    model->checks.lacks_hashes = !model_supports(model, SYSTEM_LOG_HASHES);
+    bool is_guessed = model->checks.is_guessed = !model_supports(model, SYSTEM_EXACT_ROLES);
     checks_take(&model->checks, model->unix_ms, node->name, &node->health);
     for (size_t i = known; i < model->checks.finding_count; i++)
         events_add(&model->events, model->unix_ms, is_guessed ? EVENT_WARNING : EVENT_BAD, EVENT_OTHER, NULL,
@@ -577,7 +580,7 @@ void model_take_health(struct model *model, struct node *node, struct health_rep
     enum hive_role role_before = node->role;
     take_clock(model, node, health, round_trip_us);
     model_report_transitions(model, node, health);
-    if (!hive_system_has(model_system(model), SYSTEM_EVENTS))
+    if (!model_supports(model, SYSTEM_EVENTS))
         model_observe(model, node, report);
     report_lost_drones(model, &node->health, health);
     report_drains(model, &node->health, health);

@@ -225,6 +225,10 @@ void model_finish(struct model *model);
 
 /* The system of the cluster; until it is known, the default. */
 const struct hive_system *model_system(const struct model *model);
+
+/* Returns true if the cluster's system has all of these SYSTEM_ features. */
+bool model_supports(const struct model *model, unsigned features);
+
 void model_take_system(struct model *model, const struct hive_system *sys);
 
 /* A term or an index of a node is known: other systems than Hive leave out what they do not report. */

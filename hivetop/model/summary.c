@@ -30,8 +30,6 @@ static bool is_up(const struct node *node)
 
 static void add_queen(struct summary *summary, const struct node *node)
 {
-    if (node->condition != CONDITION_NEW && node->condition != CONDITION_STARTING)
-        summary->is_known = true;
     if (!node->has_health)
         return;
     const struct hive_health *health = &node->health;
@@ -148,7 +146,7 @@ bool summary_is_elsewhere(const struct model *model, const struct node *leader, 
     int64_t led_ms = model_age_ms(model, leader, led_since_ms(&leader->health));
     bool has_other = (health->leader[0] && strcmp(health->leader, leader->address) != 0) ||
                      health->raft_state == HIVE_RAFT_CANDIDATE;
-    if (!hive_system_has(model_system(model), SYSTEM_EVENTS) && !leader->health.transition_count) {
+    if (!model_supports(model, SYSTEM_EVENTS) && !leader->health.transition_count) {
         led_ms = model->now_ms - leader->elected_ms;
         has_other |= !health->ready || health->term > leader->health.term;
     }
@@ -186,13 +184,6 @@ static bool is_in_contact(const struct model *model, const struct summary *summa
     int64_t age_ms = model_age_ms(model, leader, ack_ms), since_ms = model->now_ms - leader->answered_ms;
     /* As of the leader's answer. */
     return ack_ms == 0 || age_ms - since_ms < CONTACT_MS + CONTACT_SLOW_MS * model->slow;
-}
-
-/* Drones could report any number. */
-static void add_up(int64_t *sum, int64_t number)
-{
-    if (__builtin_add_overflow(*sum, number, sum))
-        *sum = INT64_MAX;
 }
 
 bool summary_is_up_elsewhere(const struct model *model, const struct summary *summary,
@@ -257,11 +248,8 @@ static void add_drone(const struct model *model, struct summary *summary, const 
         const struct hive_drone_health *drone = summary_drone(summary, node->address);
         summary->drones_unseen += drone && drone->state == HIVE_DRONE_HEALTHY;
     }
-    if (!is_up(node))
-        return;
-    add_up(&summary->running, node->health.running);
-    add_up(&summary->done, node->health.done);
-    add_up(&summary->failed, node->health.failed);
+    if (is_up(node))
+        summary->running += node->health.running;
 }
 
 /* The cluster knows its members; a list of processes does not. */
@@ -385,6 +373,13 @@ void summary_of(const struct model *model, struct summary *summary)
     }
     summary->is_old = !is_up_any && summary->term > 0;
     summary->spare = summary->queens_up - summary->needed;
+}
+
+const struct node *summary_leader(const struct model *model)
+{
+    struct summary summary;
+    summary_of(model, &summary);
+    return summary.leader;
 }
 
 void summary_count(const struct summary *summary, char *text, size_t bytes)

@@ -13,8 +13,6 @@ struct slow_links {
 };
 
 struct summary {
-    /* At least one queen was polled. */
-    bool is_known;
     /* Of the newest term, and answering; NULL: none. */
     const struct node *leader;
     /* The leader's term; without a leader, the newest that was reported. */
@@ -48,11 +46,14 @@ struct summary {
     bool has_drones_elsewhere;
     /* Drones that are not healthy for the leader, or get no more tasks. */
     int doubted;
-    int64_t running, done, failed;
+    int64_t running;
     struct slow_links slow_links;
 };
 
 void summary_of(const struct model *model, struct summary *summary);
+
+/* Returns the leader of the model's summary, or NULL if there is none. */
+const struct node *summary_leader(const struct model *model);
 
 /* "2/3"; with "?" for what is not known. */
 void summary_count(const struct summary *summary, char *text, size_t bytes);

@@ -13,15 +13,10 @@ static void add_text_or_null(cJSON *object, const char *name, const char *text)
         cJSON_AddNullToObject(object, name);
 }
 
-static void add_number(cJSON *object, const char *name, double number)
-{
-    cJSON_AddNumberToObject(object, name, number);
-}
-
 static void add_figure(const struct model *model, cJSON *object, const char *name, uint64_t figure)
 {
     if (model_is_known(model, figure))
-        add_number(object, name, (double)figure);
+        cJSON_AddNumberToObject(object, name, (double)figure);
 }
 
 static void add_fact(cJSON *object, const char *name, const struct fact *fact)
@@ -29,7 +24,7 @@ static void add_fact(cJSON *object, const char *name, const struct fact *fact)
     cJSON *json = cJSON_AddObjectToObject(object, name);
     cJSON_AddStringToObject(json, "state", fact_state_names[fact->state]);
     if (fact->state == FACT_OBSERVED)
-        add_number(json, "age_ms", (double)fact->age_ms);
+        cJSON_AddNumberToObject(json, "age_ms", (double)fact->age_ms);
     else
         cJSON_AddNullToObject(json, "age_ms");
     add_text_or_null(json, "reason", fact->reason);
@@ -71,8 +66,8 @@ static cJSON *node_json(const struct model *model, const struct node *node)
     add_figure(model, json, "pid", (uint64_t)(node->process.pid > 0 ? node->process.pid : health->pid));
     cJSON_AddBoolToObject(json, "answered", node->has_health);
     if (node->has_health) {
-        add_number(json, "age_ms", (double)(model->now_ms - node->answered_ms));
-        add_number(json, "round_trip_us", (double)node->round_trip_us);
+        cJSON_AddNumberToObject(json, "age_ms", (double)(model->now_ms - node->answered_ms));
+        cJSON_AddNumberToObject(json, "round_trip_us", (double)node->round_trip_us);
         cJSON_AddBoolToObject(json, "ready", health->ready);
         cJSON_AddStringToObject(json, "version", health->version);
         cJSON_AddStringToObject(json, "id", health->id);
@@ -88,7 +83,7 @@ static cJSON *queen_json(const struct model *model, const struct summary *summar
     const struct hive_health *health = &node->health;
     if (!node->has_health)
         return json;
-    if (hive_system_has(model_system(model), SYSTEM_QUOTA))
+    if (model_supports(model, SYSTEM_QUOTA))
         add_database(model, json, &node->report.parts);
     bool is_stale;
     int64_t lag = summary_lag(summary, node, &is_stale);
@@ -101,7 +96,7 @@ static cJSON *queen_json(const struct model *model, const struct summary *summar
     add_figure(model, json, "commit", health->log_commit);
     add_figure(model, json, "applied", health->log_applied);
     if (lag >= 0 && model_is_known(model, health->log_last + health->log_commit))
-        add_number(json, "lag", (double)lag);
+        cJSON_AddNumberToObject(json, "lag", (double)lag);
     else
         cJSON_AddNullToObject(json, "lag");
     return json;
@@ -114,15 +109,16 @@ static cJSON *drone_json(const struct model *model, const struct summary *summar
     const struct hive_drone_health *drone = summary_drone(summary, node->address);
     add_text_or_null(json, "leader_says", drone ? hive_drone_state_names[drone->state] : NULL);
     if (drone && drone->last_seen_ms) /* of our clock, as "time_ms" */
-        add_number(json, "last_seen_ms",
-                   (double)(model->unix_ms - model_age_ms(model, summary->leader, drone->last_seen_ms)));
+        cJSON_AddNumberToObject(
+            json, "last_seen_ms",
+            (double)(model->unix_ms - model_age_ms(model, summary->leader, drone->last_seen_ms)));
     if (!node->has_health)
         return json;
     add_text_or_null(json, "queen", health->queen);
-    add_number(json, "capacity", health->capacity);
-    add_number(json, "running", health->running);
-    add_number(json, "done", (double)health->done);
-    add_number(json, "failed", (double)health->failed);
+    cJSON_AddNumberToObject(json, "capacity", health->capacity);
+    cJSON_AddNumberToObject(json, "running", health->running);
+    cJSON_AddNumberToObject(json, "done", (double)health->done);
+    cJSON_AddNumberToObject(json, "failed", (double)health->failed);
     cJSON *tasks = cJSON_AddArrayToObject(json, "tasks");
     for (size_t i = 0; i < health->running_task_count; i++)
         cJSON_AddItemToArray(tasks, cJSON_CreateString(health->running_tasks[i]));
@@ -136,13 +132,13 @@ static void add_consensus(cJSON *json, const struct checks *checks)
         cJSON_AddBoolToObject(consensus, "holds", checks_holds(checks));
     else
         cJSON_AddNullToObject(consensus, "holds");
-    add_number(consensus, "compared", (double)checks->compared);
-    add_number(consensus, "leaders", (double)checks->leaders);
+    cJSON_AddNumberToObject(consensus, "compared", (double)checks->compared);
+    cJSON_AddNumberToObject(consensus, "leaders", (double)checks->leaders);
     cJSON *findings = cJSON_AddArrayToObject(consensus, "findings");
     for (size_t i = 0; i < checks->finding_count; i++) {
         const struct checks_finding *finding = &checks->findings[i];
         cJSON *item = cJSON_CreateObject();
-        add_number(item, "time_ms", (double)finding->time_ms);
+        cJSON_AddNumberToObject(item, "time_ms", (double)finding->time_ms);
         cJSON_AddStringToObject(item, "kind", checks_kind_names[finding->kind]);
         cJSON_AddStringToObject(item, "text", finding->text);
         cJSON_AddItemToArray(findings, item);
@@ -165,15 +161,15 @@ void summary_json(const struct model *model, struct hive_buffer *out)
     summary_of(model, &summary);
     cJSON *json = cJSON_CreateObject();
     add_text_or_null(json, "cluster", model->cluster);
-    add_number(json, "time_ms", (double)model->unix_ms);
+    cJSON_AddNumberToObject(json, "time_ms", (double)model->unix_ms);
     add_health(model, &summary, json);
     /* Scripts rely on the types of "quorum" and "alarms". "health" shows whether they were observed. */
     cJSON *quorum = cJSON_AddObjectToObject(json, "quorum");
-    add_number(quorum, "queens", summary.queens);
-    add_number(quorum, "up", summary.queens_up);
-    add_number(quorum, "unseen", summary.queens_unseen);
-    add_number(quorum, "needed", summary.needed);
-    add_number(quorum, "spare", summary.spare);
+    cJSON_AddNumberToObject(quorum, "queens", summary.queens);
+    cJSON_AddNumberToObject(quorum, "up", summary.queens_up);
+    cJSON_AddNumberToObject(quorum, "unseen", summary.queens_unseen);
+    cJSON_AddNumberToObject(quorum, "needed", summary.needed);
+    cJSON_AddNumberToObject(quorum, "spare", summary.spare);
     add_text_or_null(json, "leader", summary.leader ? summary.leader->address : NULL);
     add_text_or_null(json, "leader_name", summary.leader ? summary.leader->name : NULL);
     add_figure(model, json, "term", summary.term);
@@ -195,7 +191,7 @@ void summary_json(const struct model *model, struct hive_buffer *out)
     for (size_t i = 0; i < model->events.count; i++) {
         const struct event *event = &model->events.items[i];
         cJSON *item = cJSON_CreateObject();
-        add_number(item, "time_ms", (double)event->time_ms);
+        cJSON_AddNumberToObject(item, "time_ms", (double)event->time_ms);
         cJSON_AddStringToObject(item, "level", event_level_names[event->level]);
         cJSON_AddStringToObject(item, "text", event->text);
         cJSON_AddItemToArray(events, item);

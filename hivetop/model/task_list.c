@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/array.h"
 #include "client/task.h"
 #include "hive/encoding.h"
 #include "hive/error.h"
@@ -285,10 +286,7 @@ static void put(struct task_list *list, struct task *task)
         task_list_trim(list, TASK_LIST_MOST / 4 * 3);
         at = place_of(list, task->number);
     }
-    if (list->count == list->capacity) {
-        list->capacity += list->capacity / 2 + 64;
-        list->items = hive_realloc(list->items, list->capacity, sizeof *list->items);
-    }
+    ARRAY_RESERVE(list->items, list->count, list->capacity);
     memmove(list->items + at + 1, list->items + at, (list->count - at) * sizeof *list->items);
     list->items[at] = hive_malloc(sizeof *task);
     *list->items[at] = *task;

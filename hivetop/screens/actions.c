@@ -110,13 +110,12 @@ unsigned actions_ask_transfer(const struct press *press)
     const struct node *node = ui_selected(press->ui, press->model);
     const char *member = model_system(press->model)->member;
     struct action *action = &press->ui->request.action;
-    struct summary summary;
-    summary_of(press->model, &summary);
+    const struct node *leader = summary_leader(press->model);
     if (!node || node->role != HIVE_ROLE_QUEEN || node->condition != CONDITION_UP || !node->health.id[0])
         return press_reply(press, EVENT_WARNING, "only a running %s can become leader; select one", member);
-    if (!summary.leader)
+    if (!leader)
         return press_reply(press, EVENT_WARNING, "there is no leader that could hand over");
-    if (node == summary.leader)
+    if (node == leader)
         return press_reply(press, EVENT_WARNING, "%s is already the leader; select another %s", node->name,
                            member);
     *action = (struct action){.kind = ACTION_TRANSFER};

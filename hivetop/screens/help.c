@@ -223,9 +223,7 @@ static void draw_help_line(struct cells *cells, struct area area, const struct h
                   line->key->name);
         left += KEY_WIDTH + 1;
     }
-    if (left < end)
-        cells_put(cells, left, area.row, end - left, line->is_heading ? STYLE_HEADING : STYLE_NORMAL,
-                  line->text);
+    cells_put(cells, left, area.row, end - left, line->is_heading ? STYLE_HEADING : STYLE_NORMAL, line->text);
     for (int column = left; !line->key && cells->unicode && column < end; column++) {
         struct cell *cell = cells_at(cells, column, area.row); /* the legend has the signs of the timeline */
         const struct cell *next = cells_at(cells, column + 1, area.row);

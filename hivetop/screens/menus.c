@@ -77,8 +77,7 @@ static void draw_row(struct cells *cells, struct area area, int row, const struc
         hint = 0;
     }
     cells_put(cells, area.column, row, room, style, line->text);
-    if (hint)
-        cells_put(cells, area.column + area.columns - hint, row, hint, style, line->hint);
+    cells_put(cells, area.column + area.columns - hint, row, hint, style, line->hint);
     cells_paint(cells, area.column, row, area.columns, style);
     cells_tag(cells, area.column, row, area.columns, TAG(TAG_CHOICE, at));
 }
@@ -287,8 +286,7 @@ static void fill_palette(const struct ui *ui, const struct model *model, const c
     for (const struct screen *const *owner = ui->screens; *owner; owner++) {
         for (const struct key *key = (*owner)->keys; key->act; key++) {
             if (!key->help || key->group == KEYS_MOVE || key->act == menu_palette ||
-                keys_find(ui, ui_screen(ui), key->codes[0]) != key ||
-                !hive_system_has(model_system(model), key->needs))
+                keys_find(ui, ui_screen(ui), key->codes[0]) != key || !model_supports(model, key->needs))
                 continue;
             struct menu_line line = {.choose = choose_key, .value = key->codes[0]};
             snprintf(line.text, sizeof line.text, "%s: %s", key->word, key->help);

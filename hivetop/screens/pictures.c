@@ -18,9 +18,7 @@ unsigned picture_toggle(const struct press *press, const struct screen *picture)
                       *queen = model_node(model, ui->selection.left[UI_PANEL_QUEENS]);
     if (!selected || selected->role == HIVE_ROLE_QUEEN)
         return REACTION_NONE;
-    struct summary summary;
-    summary_of(model, &summary);
-    queen = queen ? queen : summary.leader;
+    queen = queen ? queen : summary_leader(model);
     if (queen || model->queen_count)
         ui_select(ui, queen ? queen : model->nodes[0]);
     memcpy(ui->selection.covered_drone, selected->address, sizeof ui->selection.covered_drone);

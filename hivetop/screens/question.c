@@ -20,11 +20,9 @@ static bool must_type_name(const struct model *model, const struct action *actio
  * otherwise. */
 static const struct node *find_isolated_leader(const struct model *model, const struct action *action)
 {
-    struct summary summary;
-    summary_of(model, &summary);
-    bool is_isolated =
-        action->kind == ACTION_PARTITION && summary.leader && action_names_node(action, summary.leader->name);
-    return is_isolated && hive_system_has(model_system(model), SYSTEM_EVENTS) ? summary.leader : NULL;
+    const struct node *leader = summary_leader(model);
+    bool is_isolated = action->kind == ACTION_PARTITION && leader && action_names_node(action, leader->name);
+    return is_isolated && model_supports(model, SYSTEM_EVENTS) ? leader : NULL;
 }
 
 /* Returns true if the action's node still exists and still has the process that the action names. Otherwise,
@@ -228,7 +226,7 @@ static void draw_line(const struct view *view, const struct question *question, 
     int used = cells_put(cells, 0, row, area.columns, STYLE_DIALOG, text);
     if (is_split)
         cells_put(cells, 0, row + 1, area.columns, STYLE_DIALOG, answer);
-    else if (used + 1 < area.columns)
+    else
         cells_put(cells, used + 1, row, area.columns - used - 1, STYLE_DIALOG, answer);
 }
 

@@ -256,10 +256,9 @@ struct row {
 
 static void fill_entry(const struct browser *browser, const struct key_entry *entry, struct row *row)
 {
-    char text[FORMAT_BYTES] = "", *value = row->fields[VALUE];
+    char *value = row->fields[VALUE];
     if (entry->size >= 0)
-        format_count((uint64_t)entry->size, "", 7, text);
-    snprintf(row->fields[SIZE], LINE_BYTES, "%s", text);
+        format_count((uint64_t)entry->size, "", 7, row->fields[SIZE]);
     snprintf(row->fields[INDEX], LINE_BYTES, "%" PRIu64, entry->index);
     if (entry->lease)
         snprintf(row->fields[LEASE], LINE_BYTES, browser->store->has_hex_leases ? "%" PRIx64 : "%" PRIu64,
@@ -373,15 +372,14 @@ static void draw_table(const struct view *view, struct cells *cells, struct area
     struct row row;
     measure(view, first, end, columns);
     table_fit(columns, area.columns - SIGNS, places);
-    table_titles(cells, columns, places, SIGNS, area.row, STYLE_HEADING, view->ui);
+    table_titles(cells, columns, places, SIGNS, area.row, view->ui);
     for (size_t i = first; i < end && (int)(i - first) + 1 < area.rows; i++) {
         int line = area.row + 1 + (int)(i - first);
         fill_row(view, i, places[NAME].width, &row);
         cells_draw(cells, 0, line, STYLE_NORMAL, i == selected ? L'>' : L' ');
         cells_draw(cells, 1, line, row.style, row.sign ? (unsigned char)row.sign : L' ');
         for (int field = 0; field < FIELDS; field++)
-            (columns[field].is_right ? cells_put_right : cells_put)(
-                cells, SIGNS + places[field].start, line, places[field].width, row.style, row.fields[field]);
+            table_put(cells, &columns[field], &places[field], SIGNS, line, row.style, row.fields[field]);
         cells_tag(cells, 0, line, area.columns, TAG(TAG_STORE, i));
         if (i == selected)
             cells_mark(cells, 0, line, area.columns);

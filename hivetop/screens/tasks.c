@@ -317,47 +317,45 @@ static void format_field(const struct tasks *tasks, const struct task *task, int
                          size_t bytes)
 {
     int64_t unix_ms = tasks_now_ms(tasks);
-    char word[FORMAT_BYTES] = "";
     switch (column) {
     case ID:
         snprintf(text, bytes, "%s%s", task->is_nested ? INDENT : "", task->id);
-        return;
+        break;
     case STATE:
         if (view_task_style(tasks, task) == STYLE_NORMAL)
             snprintf(text, bytes, "%s", state_word(task, false));
         else
             snprintf(text, bytes, "%s !", state_word(task, true));
-        return;
+        break;
     case RESULT:
-        task_result(task, word);
+        task_result(task, text);
         break;
     case DRONE:
         snprintf(text, bytes, "%s", task->drone[0] ? tasks_drone(tasks, task) : "-");
-        return;
+        break;
     case ATTEMPT:
         snprintf(text, bytes, "%lld", (long long)task->attempt);
-        return;
+        break;
     case AGE:
-        format_age(unix_ms > task->submitted_ms ? unix_ms - task->submitted_ms : 0, word);
+        format_age(unix_ms > task->submitted_ms ? unix_ms - task->submitted_ms : 0, text);
         break;
     case TOOK:
         if (took_ms(task, unix_ms) < 0 || took_ms(task, unix_ms) >= LONG_MS)
-            format_age(took_ms(task, unix_ms), word);
+            format_age(took_ms(task, unix_ms), text);
         else
-            format_round_trip(took_ms(task, unix_ms) * 1000, word);
+            format_round_trip(took_ms(task, unix_ms) * 1000, text);
         break;
     case CPU:
-        usage_format(USAGE_CPU, task->usage.has_cpu ? task->usage.cpu_percent : -1, word);
+        usage_format(USAGE_CPU, task->usage.has_cpu ? task->usage.cpu_percent : -1, text);
         break;
     case MEMORY:
-        usage_format(USAGE_MEMORY, task->usage.has_memory ? (double)task->usage.memory_bytes : -1, word);
+        usage_format(USAGE_MEMORY, task->usage.has_memory ? (double)task->usage.memory_bytes : -1, text);
         break;
     default:
         snprintf(text, bytes, "%s", task->is_nested ? INDENT : "");
         task_describe(task, unix_ms, text + strlen(text), bytes - strlen(text));
-        return;
+        break;
     }
-    snprintf(text, bytes, "%s", word);
 }
 
 /* Draws how many of a service's instances are ready or, during a rollout, how many are new, with a bar. This
@@ -390,15 +388,11 @@ static void draw_row(const struct tasks *tasks, const struct task *task, const c
     for (int i = 0; columns[i].title; i++) {
         if (!places[i].width || (has_progress && (i == RESULT || i == DRONE || i == ATTEMPT)))
             continue;
-        int column = area.column + 1 + places[i].start;
         enum style style = is_former ? STYLE_DIM : i == STATE ? view_task_style(tasks, task) : STYLE_NORMAL;
         format_field(tasks, task, i, text, sizeof text);
         if (is_found && strcasestr(text, find))
             style = STYLE_FOUND;
-        if (columns[i].is_right)
-            cells_put_right(cells, column, area.row, places[i].width, style, text);
-        else
-            cells_put(cells, column, area.row, places[i].width, style, text);
+        table_put(cells, &columns[i], &places[i], area.column + 1, area.row, style, text);
     }
     if (is_selected)
         cells_mark(cells, area.column, area.row, area.columns);
@@ -463,7 +457,7 @@ static void draw_table(const struct view *view, const struct list *list, struct 
     }
     fit_columns(tasks, area.columns - 1, places);
     cells_paint(cells, titles.column, titles.row, titles.columns, STYLE_HEADING);
-    table_titles(cells, columns, places, titles.column + 1, titles.row, STYLE_HEADING, view->ui);
+    table_titles(cells, columns, places, titles.column + 1, titles.row, view->ui);
     int count = (int)tasks->shown_count, selected = (int)tasks_selected(tasks);
     int first = list->scroll.first;
     for (int i = 0; i < area.rows && first + i < count; i++) {

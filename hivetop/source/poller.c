@@ -244,7 +244,7 @@ static void take_named_answer(struct poller *poller, struct node *node, struct h
 static bool wants_signature(const struct poller *poller, const struct node *node)
 {
     return poller->source->token[0] && node->role == HIVE_ROLE_QUEEN &&
-           hive_system_has(model_system(poller->model), SYSTEM_TOKEN);
+           model_supports(poller->model, SYSTEM_TOKEN);
 }
 
 /* Nothing is signed for an address until it is known to be Hive's. */
@@ -380,9 +380,7 @@ static void send_poll(struct poll *poll, struct node *node)
 /* Short rounds without a leader, so that elections can be seen. */
 static void check_leader(struct poller *poller, int64_t now_ms)
 {
-    struct summary summary;
-    summary_of(poller->model, &summary);
-    if (summary.leader)
+    if (summary_leader(poller->model))
         poller->leaderless_since_ms = 0;
     else if (!poller->leaderless_since_ms)
         poller->leaderless_since_ms = now_ms;
@@ -419,7 +417,7 @@ static void begin_round(struct poller *poller, int64_t now_ms)
 static void fetch_events(struct poller *poller, int64_t now_ms)
 {
     const struct model *model = poller->model;
-    for (size_t i = 0; hive_system_has(model_system(model), SYSTEM_EVENTS) && i < model->queen_count; i++) {
+    for (size_t i = 0; model_supports(model, SYSTEM_EVENTS) && i < model->queen_count; i++) {
         struct node *node = model->nodes[i];
         if (node->is_polled || node->is_due || node->events_round == poller->rounds || !has_events(node))
             continue;

@@ -82,10 +82,9 @@ static bool has_answer(struct browser *browser, struct browser_poll *poll)
  * most. */
 static void choose_source(struct browser *browser)
 {
-    struct summary summary;
-    summary_of(browser->model, &summary);
-    const struct node *best = summary.leader;
-    for (size_t i = 0; !summary.leader && i < browser->model->queen_count; i++) {
+    const struct node *leader = summary_leader(browser->model);
+    const struct node *best = leader;
+    for (size_t i = 0; !leader && i < browser->model->queen_count; i++) {
         const struct node *node = browser->model->nodes[i];
         if (node->condition == CONDITION_UP && (!best || node->health.log_applied > best->health.log_applied))
             best = node;

@@ -56,7 +56,7 @@ static unsigned report_elsewhere(const struct press *press)
     for (const struct screen *const *next = ui->screens; owner; owner = *next++) {
         const struct key *key = keys_find(ui, owner, press->code);
         if (key && key->help && owner != ui_screen(ui) &&
-            hive_system_has(model_system(press->model), owner->needs | key->needs))
+            model_supports(press->model, owner->needs | key->needs))
             return press_reply(press, EVENT_INFO, "%s: only %s", key->word, owner->place);
     }
     return press_reply(press, EVENT_INFO, "this key has no meaning here; ? lists the keys");

@@ -356,7 +356,6 @@ size_t messages_append_lines(struct messages *messages, struct hive_buffer *text
 {
     struct message_filter filter = current_filter(messages);
     size_t begin, end;
-    message_list_filter(&messages->list, &filter, messages->list.all_count);
     while (message_list_filter(&messages->list, &filter, messages->list.all_count))
         continue;
     messages_range(messages, &begin, &end);

@@ -180,7 +180,6 @@ static int look_at_streams(struct output *output, const char *leader)
 
 int output_turn(struct output *output, bool is_shown)
 {
-    struct summary summary;
     if (!is_shown || !output->client)
         output->task[0] = '\0';
     if (strcmp(output->task, output->opened) != 0) {
@@ -197,9 +196,9 @@ int output_turn(struct output *output, bool is_shown)
         follow_task(output);
     if (output->is_complete)
         return -1;
-    summary_of(output->model, &summary);
-    if (summary.leader)
-        return look_at_streams(output, summary.leader->address);
+    const struct node *leader = summary_leader(output->model);
+    if (leader)
+        return look_at_streams(output, leader->address);
     output->state[0] = '\0';
     output->is_drone_silent = false;
     snprintf(output->problem, sizeof output->problem,

@@ -148,7 +148,7 @@ int raft_log_turn(struct raft_log *log, const struct ui *ui)
 {
     int64_t now_ms = log->model->now_ms;
     bool is_motion = log->wants_motion;
-    bool is_log = ui_shows(ui, SHOWS_RAFT_LOG) && hive_system_has(model_system(log->model), SYSTEM_LOG_VIEW);
+    bool is_log = ui_shows(ui, SHOWS_RAFT_LOG) && model_supports(log->model, SYSTEM_LOG_VIEW);
     for (size_t i = 0; i < log->model->queen_count; i++)
         fetch_repair(log, log->model->nodes[i]);
     if (!is_log && (!is_motion || ui->moment.shown_ms))

@@ -3,27 +3,17 @@
 
 #include "ui/ui.h"
 
-/* Returns the index of the node with this address in the model, or the number of nodes if there is none. */
-static size_t place_of(const struct model *model, const char *address)
-{
-    size_t at = 0;
-    while (at < model->node_count && strcmp(model->nodes[at]->address, address) != 0)
-        at++;
-    return at;
-}
-
 const struct node *ui_selected(const struct ui *ui, const struct model *model)
 {
-    if (model->node_count == 0)
-        return NULL;
-    size_t i = place_of(model, ui->selection.node);
-    if (i == model->node_count) {
-        const struct node **rows;
-        size_t count = ui_all_rows(ui, model, &rows); /* 0 if the filter is on and all nodes are well */
-        i = count ? place_of(model, rows[0]->address) : 0;
-        free(rows);
-    }
-    return model->nodes[i];
+    const struct node *node = model_node(model, ui->selection.node);
+    if (node || model->node_count == 0)
+        return node;
+
+    const struct node **rows;
+    size_t count = ui_all_rows(ui, model, &rows); /* 0 if the filter is on and all nodes are well */
+    node = count ? rows[0] : model->nodes[0];
+    free(rows);
+    return node;
 }
 
 void ui_select(struct ui *ui, const struct node *node)

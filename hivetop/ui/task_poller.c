@@ -235,9 +235,8 @@ static void request_details(struct tasks *tasks)
 /* A new leader may have other tasks, so everything is listed again. The former one may never answer. */
 static bool find_leader(struct tasks *tasks)
 {
-    struct summary summary;
-    summary_of(tasks->model, &summary);
-    const char *address = summary.leader ? summary.leader->address : "";
+    const struct node *leader = summary_leader(tasks->model);
+    const char *address = leader ? leader->address : "";
     if (strcmp(address, tasks->address) != 0) {
         snprintf(tasks->address, sizeof tasks->address, "%s", address);
         hive_http_client_forget(tasks->client, tasks);
@@ -316,8 +315,7 @@ static bool is_needed(const struct tasks *tasks, const struct ui *ui)
 int tasks_turn(struct tasks *tasks, const struct ui *ui)
 {
     int64_t now_ms = tasks->model->now_ms;
-    tasks->is_wanted =
-        is_needed(tasks, ui) && tasks->client && hive_system_has(model_system(tasks->model), SYSTEM_TASKS);
+    tasks->is_wanted = is_needed(tasks, ui) && tasks->client && model_supports(tasks->model, SYSTEM_TASKS);
     tasks->pause_ms = tasks->is_tail && ui->interval_ms < TAIL_PAUSE_MS ? TAIL_PAUSE_MS : ui->interval_ms;
     if (!tasks->is_wanted)
         return -1;

@@ -46,7 +46,7 @@ void view_databases(const struct view *view, struct cells *cells, struct area ar
     if (area.rows < 1)
         return;
     table_fit(columns, area.columns - indent, places);
-    table_titles(cells, columns, places, area.column + indent, area.row, STYLE_HEADING, view->ui);
+    table_titles(cells, columns, places, area.column + indent, area.row, view->ui);
     view_heading(cells, area, &(struct heading){.title = title});
     /* If not all members fit, scroll so that the selected one is visible. */
     int first = 0, room = area.rows - 1;
@@ -60,8 +60,7 @@ void view_databases(const struct view *view, struct cells *cells, struct area ar
         fill_row(node, texts);
         for (int i = 0; i < FIELDS; i++)
             if (places[i].width)
-                (columns[i].is_right ? cells_put_right : cells_put)(
-                    cells, area.column + indent + places[i].start, area.row + 1 + row, places[i].width,
-                    view_is_stale(node) ? STYLE_DIM : STYLE_NORMAL, texts[i]);
+                table_put(cells, &columns[i], &places[i], area.column + indent, area.row + 1 + row,
+                          view_is_stale(node) ? STYLE_DIM : STYLE_NORMAL, texts[i]);
     }
 }

@@ -54,7 +54,7 @@ static void draw_process(struct page *page, const struct view *view, const struc
     format_age(view->model->now_ms - node->answered_ms, age);
     bool is_old = node->has_health && view_is_stale(node);
     struct field trip = {0};
-    view_fill_round_trip(view, node, 0, &trip);
+    view_fill_round_trip(view, node, &trip);
     if (!node->has_health)
         draw_field(page, "answer", STYLE_NORMAL, "none yet");
     else if (is_old)
@@ -192,14 +192,13 @@ static void draw_peer_names(struct page *page, const struct view *view,
                             const struct hive_peer_health *const *peers, size_t count)
 {
     char text[1024] = "";
-    size_t used = 0;
-    for (size_t i = 0; i < count && used < sizeof text; i++) {
+    for (size_t i = 0; i < count; i++) {
         bool is_voter = !peers[i]->kind[0] || strcmp(peers[i]->kind, "voter") == 0;
-        used += (size_t)snprintf(text + used, sizeof text - used, "%s%s%s%s%s", used ? " " : "",
-                                 model_name(view->model, peers[i]->address), is_voter ? "" : " (",
-                                 is_voter ? "" : peers[i]->kind, is_voter ? "" : ")");
+        format_append(text, sizeof text, "%s%s%s%s%s", text[0] ? " " : "",
+                      model_name(view->model, peers[i]->address), is_voter ? "" : " (",
+                      is_voter ? "" : peers[i]->kind, is_voter ? "" : ")");
     }
-    if (used)
+    if (text[0])
         draw_field(page, "peers", STYLE_NORMAL, "%s", text);
 }
 
@@ -302,8 +301,7 @@ static void draw_node(struct page *page, const struct view *view, const struct n
     if (node->role == HIVE_ROLE_DRONE) {
         draw_drone(page, view, node);
     } else if (node->has_health) {
-        (hive_system_has(model_system(view->model), SYSTEM_ALL_INDEXES) ? draw_consensus
-                                                                        : draw_reported)(page, view, node);
+        (model_supports(view->model, SYSTEM_ALL_INDEXES) ? draw_consensus : draw_reported)(page, view, node);
         draw_faults(page, view, &node->health);
         draw_usage(page, node);
         draw_peers(page, view, node);

@@ -9,19 +9,18 @@
 #define NAME_WIDTH 14
 #define MORE       " ..."
 
-static void fill_state(const struct view *view, const struct node *node, int width, struct field *field)
+static void fill_state(const struct view *view, const struct node *node, struct field *field)
 {
     const struct hive_drone_health *drone =
         view->summary.doubted ? summary_drone(&view->summary, node->address) : NULL;
-    view_fill_role(view, node, width, field);
+    view_fill_role(view, node, field);
     if (drone && node->condition == CONDITION_UP &&
         (drone->state != HIVE_DRONE_HEALTHY || drone->is_draining))
         field->style = STYLE_WARNING;
 }
 
-static void fill_load(const struct view *view, const struct node *node, int width, struct field *field)
+static void fill_load(const struct view *view, const struct node *node, struct field *field)
 {
-    (void)width;
     field->is_bar = node->has_health && node->condition == CONDITION_UP && node->health.capacity > 0;
     if (field->is_bar)
         field->share = summary_load(&view->summary, node);
@@ -32,14 +31,14 @@ static void fill_load(const struct view *view, const struct node *node, int widt
 
 /* What it runs, and for how long: "web 3m, backup 12s", or "4 x web 3m" with the age of the youngest, so that
  * a restart shows. If something is wrong, what. */
-static void fill_tasks(const struct view *view, const struct node *node, int width, struct field *field)
+static void fill_tasks(const struct view *view, const struct node *node, struct field *field)
 {
     struct {
         char label[HIVE_NAME_BYTES], age[FORMAT_BYTES];
         int count;
         int64_t started_ms;
     } kinds[LABELS + 1] = {0}; /* the last one has all others */
-    view_fill_note(view, node, width, field);
+    view_fill_note(view, node, field);
     if (field->text[0])
         return;
     field->style = STYLE_NORMAL;
@@ -57,41 +56,37 @@ static void fill_tasks(const struct view *view, const struct node *node, int wid
             memcpy(kinds[at].age, age, sizeof age);
         }
     }
-    size_t used = 0, bytes = sizeof field->text;
-    for (int i = 0; i < LABELS && kinds[i].count && used < bytes; i++) {
-        used += (size_t)snprintf(field->text + used, bytes - used, "%s", i ? ", " : "");
-        if (kinds[i].count > 1 && used < bytes)
-            used += (size_t)snprintf(field->text + used, bytes - used, "%d x ", kinds[i].count);
-        if (used < bytes)
-            used += (size_t)snprintf(field->text + used, bytes - used, "%s%s%s", kinds[i].label,
-                                     kinds[i].age[0] ? " " : "", kinds[i].age);
+    for (int i = 0; i < LABELS && kinds[i].count; i++) {
+        format_append(field->text, sizeof field->text, "%s", i ? ", " : "");
+        if (kinds[i].count > 1)
+            format_append(field->text, sizeof field->text, "%d x ", kinds[i].count);
+        format_append(field->text, sizeof field->text, "%s%s%s", kinds[i].label, kinds[i].age[0] ? " " : "",
+                      kinds[i].age);
     }
-    if (kinds[LABELS].count && used < bytes)
-        snprintf(field->text + used, bytes - used, ", %d more", kinds[LABELS].count);
+    if (kinds[LABELS].count)
+        format_append(field->text, sizeof field->text, ", %d more", kinds[LABELS].count);
 }
 
-static void fill_done(const struct view *view, const struct node *node, int width, struct field *field)
+static void fill_done(const struct view *view, const struct node *node, struct field *field)
 {
     (void)view;
-    view_fill_number(node, (uint64_t)node->health.done, width, field);
+    view_fill_number(node, (uint64_t)node->health.done, field);
 }
 
-static void fill_failed(const struct view *view, const struct node *node, int width, struct field *field)
+static void fill_failed(const struct view *view, const struct node *node, struct field *field)
 {
     (void)view;
-    view_fill_number(node, (uint64_t)node->health.failed, width, field);
+    view_fill_number(node, (uint64_t)node->health.failed, field);
     if (node->health.failed > 0 && field->style == STYLE_NORMAL)
         field->style = STYLE_WARNING;
 }
 
 /* Since the last heartbeat that the leader received. */
-static void fill_heartbeat(const struct view *view, const struct node *node, int width, struct field *field)
+static void fill_heartbeat(const struct view *view, const struct node *node, struct field *field)
 {
-    (void)width;
     const struct hive_drone_health *drone = summary_drone(&view->summary, node->address);
-    char text[FORMAT_BYTES];
-    format_age(drone ? model_age_ms(view->model, view->summary.leader, drone->last_seen_ms) : -1, text);
-    snprintf(field->text, sizeof field->text, "%s", text);
+    format_age(drone ? model_age_ms(view->model, view->summary.leader, drone->last_seen_ms) : -1,
+               field->text);
     field->style = drone && drone->state != HIVE_DRONE_HEALTHY ? STYLE_WARNING : STYLE_NORMAL;
 }
 
@@ -105,8 +100,8 @@ static const struct column columns[FIELDS + 1] = {
     [STATE]     = {"",          10, 10,  0, false, SORT_STATE,     fill_state},
     [SLOTS]     = {"SLOTS",     5, 8,    3, false, SORT_LOAD,      fill_load},
     [RUNS]      = {"RUNS",      20, 200, 2, false, SORT_COUNT,     fill_tasks},
-    [CPU]       = {"CPU",       5, 5,    6, true,  SORT_CPU,       view_fill_cpu},
-    [MEM]       = {"MEM",       4, 4,    7, true,  SORT_MEMORY,    view_fill_memory},
+    [CPU]       = {"CPU",       5, 5,    6, true,  SORT_CPU,       view_fill_usage},
+    [MEM]       = {"MEM",       4, 4,    7, true,  SORT_MEMORY,    view_fill_usage},
     [ENDED]     = {"ENDED",     5, 8,    5, true,  SORT_DONE,      fill_done},
     [FAILED]    = {"FAILED",    6, 8,    4, true,  SORT_FAILED,    fill_failed},
     [HEARTBEAT] = {"HEARTBEAT", 9, 9,    8, true,  SORT_HEARTBEAT, fill_heartbeat},

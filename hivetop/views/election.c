@@ -57,8 +57,7 @@ static void set_position(struct ui *ui, struct view *view, double position, bool
     shown->begun = (int)fmin(fmax(ceil(position), 1), shown->lanes->row_count);
     shown->progress = fmin((position - shown->begun + 1) / ARRIVAL, 1);
     if (ui->raft_log)
-        ui->raft_log->wants_motion =
-            wants_motion && hive_system_has(model_system(view->model), SYSTEM_MOTION);
+        ui->raft_log->wants_motion = wants_motion && model_supports(view->model, SYSTEM_MOTION);
 }
 
 void view_show_election(struct ui *ui, struct view *view, double position, bool wants_motion)
@@ -93,9 +92,8 @@ struct sheet {
 
 static void put(const struct sheet *sheet, int column, int row, enum style style, const char *text)
 {
-    if (column < sheet->area.columns)
-        cells_put(sheet->cells, sheet->area.column + column, sheet->area.row + row,
-                  sheet->area.columns - column, style, text);
+    cells_put(sheet->cells, sheet->area.column + column, sheet->area.row + row, sheet->area.columns - column,
+              style, text);
 }
 
 /* Writes the note beside the names of the lanes, such as how many votes win or how many lanes are hidden. */

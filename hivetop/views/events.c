@@ -34,12 +34,10 @@ void view_event_text(const struct events *events, const struct event *event, cha
         snprintf(age, sizeof age, "%" PRId64 " ms", after_ms);
     else
         format_age(after_ms, age);
-    size_t used = strlen(text);
     if (strcmp(cause->node, event->node) != 0)
-        snprintf(text + used, bytes - used, ", %s after %s %s", age, cause->node,
-                 events_fate(events, event, cause));
+        format_append(text, bytes, ", %s after %s %s", age, cause->node, events_fate(events, event, cause));
     else if (after_ms > 0) /* it stepped down, and was elected again */
-        snprintf(text + used, bytes - used, ", after %s without a leader", age);
+        format_append(text, bytes, ", after %s without a leader", age);
 }
 
 /* The short list has ages, and the complete one exact times. Returns the width. */

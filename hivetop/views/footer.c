@@ -38,8 +38,8 @@ static bool is_usable(const struct view *view, const struct key *key)
 {
     const struct ui *ui = view->ui;
     bool is_for_node = key->group == KEYS_CHANGE && key->codes[0] != 'S' && key->codes[0] != 'L';
-    return hive_system_has(model_system(view->model), key->needs) &&
-           !(key->changes && ui->rights.is_readonly) && !(is_for_node && ui->rights.no_actions);
+    return model_supports(view->model, key->needs) && !(key->changes && ui->rights.is_readonly) &&
+           !(is_for_node && ui->rights.no_actions);
 }
 
 /* Draws as many of the keys in `shown` as fit, and returns the number of columns used. While the past is

@@ -58,9 +58,8 @@ static void draw_parts(struct cells *cells, struct area area, struct part *parts
         column += column ? GAP : parts[i].text[0] == ' ' ? 0 : 1;
         if (i == PARTS - 1 && column < area.columns - width)
             column = area.columns - width;
-        if (column < area.columns)
-            column += cells_put(cells, area.column + column, area.row, area.columns - column, parts[i].style,
-                                parts[i].text);
+        column += cells_put(cells, area.column + column, area.row, area.columns - column, parts[i].style,
+                            parts[i].text);
     }
 }
 
@@ -91,7 +90,7 @@ static void write_time(const struct view *view, struct part *part)
 static void write_tasks(const struct view *view, struct part *part)
 {
     const struct summary *summary = &view->summary;
-    if (!summary->leader || !hive_system_has(model_system(view->model), SYSTEM_TASKS))
+    if (!summary->leader || !model_supports(view->model, SYSTEM_TASKS))
         return;
     const struct hive_task_counts *tasks = &summary->leader->health.tasks;
     long long running = tasks->running, waiting = tasks->pending + tasks->assigned;
@@ -187,7 +186,7 @@ static bool is_main_key(const struct view *view, int code)
     bool is_here = (code == 'q' && ui->top->below) || (code == 'l' && ui_shows(ui, SHOWS_LOGS)) ||
                    (code == 't' && (ui_shows(ui, SHOWS_TASKS) || is_output));
     return ui->top->screen->kind == SCREEN_FULL && !is_here && key == keys_find(ui, ui->screens[0], code) &&
-           hive_system_has(model_system(view->model), key->needs);
+           model_supports(view->model, key->needs);
 }
 
 /* A key for the node, which may have to be selected first. */
@@ -358,8 +357,7 @@ static const char *draw_alert(const struct view *view, struct cells *cells, stru
         text[cells_fitting(text, room - (int)strlen(MORE))] = '\0';
         format_append(text, sizeof text, MORE);
     }
-    if (room > 0)
-        cells_put(cells, area.column + used + 1, area.row, room, STYLE_NORMAL, text);
+    cells_put(cells, area.column + used + 1, area.row, room, STYLE_NORMAL, text);
     return (is_cut || lacks_causes) && diagnosis->severity != SEVERITY_WELL ? diagnosis->text + causes_at
                                                                             : NULL;
 }

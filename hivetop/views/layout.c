@@ -156,7 +156,7 @@ void view_panels(const struct view *view, const void *state, struct cells *cells
     const struct panels *panels = &view->panels;
     (void)state;
     view_queens(view, cells, panels->queens);
-    if (hive_system_has(model_system(view->model), SYSTEM_QUOTA))
+    if (model_supports(view->model, SYSTEM_QUOTA))
         view_databases(view, cells, panels->drones);
     else
         view_drones(view, cells, panels->drones);

@@ -62,7 +62,7 @@ static struct tip next_tip(const struct view *view)
     const bool *has_tried = view->ui->has_tried;
     enum action_kind remedy = view->diagnosis.remedy;
     bool is_well = view->diagnosis.severity == SEVERITY_WELL && view->summary.spare > 0;
-    bool can_write = is_well && hive_system_has(model_system(model), SYSTEM_EVENTS);
+    bool can_write = is_well && model_supports(model, SYSTEM_EVENTS);
     const struct tip tips[] = {
         {remedy == ACTION_RESTART && has_tried[ACTION_KILL], troubled,
          "press R to restart the node, and watch it return"},

@@ -9,40 +9,25 @@
 #define WIDE_NOTE_COLUMNS 16 /* for "no link to q4,q5" */
 #define NAME_WIDTH        14 /* "127.0.0.1:8080"; longer names get what is left of the width */
 
-static void fill_term(const struct view *view, const struct node *node, int width, struct field *field)
+/* Fills the field with the queen's term or one of its log indexes, if the system reports that figure. */
+static void fill_figure(const struct view *view, const struct node *node, struct field *field)
 {
-    if (model_is_known(view->model, node->health.term))
-        view_fill_number(node, node->health.term, width, field);
-}
-
-static void fill_last(const struct view *view, const struct node *node, int width, struct field *field)
-{
-    if (model_is_known(view->model, node->health.log_last))
-        view_fill_number(node, node->health.log_last, width, field);
-}
-
-static void fill_commit(const struct view *view, const struct node *node, int width, struct field *field)
-{
-    if (model_is_known(view->model, node->health.log_commit))
-        view_fill_number(node, node->health.log_commit, width, field);
-}
-
-static void fill_applied(const struct view *view, const struct node *node, int width, struct field *field)
-{
-    if (model_is_known(view->model, node->health.log_applied))
-        view_fill_number(node, node->health.log_applied, width, field);
+    const uint64_t figures[] = {[SORT_TERM] = node->health.term,
+                                [SORT_LAST] = node->health.log_last,
+                                [SORT_COMMIT] = node->health.log_commit,
+                                [SORT_APPLIED] = node->health.log_applied};
+    if (model_is_known(view->model, figures[field->sort]))
+        view_fill_number(node, figures[field->sort], field);
 }
 
 /* Empty for a queen that keeps up, so that the others can be seen. */
-static void fill_behind(const struct view *view, const struct node *node, int width, struct field *field)
+static void fill_behind(const struct view *view, const struct node *node, struct field *field)
 {
-    char text[FORMAT_BYTES] = "";
     int64_t entries = summary_behind(view->model, &view->summary, node);
     if (entries > 0)
-        format_count((uint64_t)entries, "", width, text);
+        format_count((uint64_t)entries, "", field->width, field->text);
     else if (entries < 0 && view->summary.leader)
-        snprintf(text, sizeof text, "?");
-    snprintf(field->text, sizeof field->text, "%s", text);
+        snprintf(field->text, sizeof field->text, "?");
     field->style = STYLE_WARNING;
 }
 
@@ -55,15 +40,15 @@ static const struct column columns[FIELDS + 1] = {
     [MARK]     = {"",        1, 1,   0, false, SORT_COUNT,   view_fill_mark},
     [NAME]     = {"",        2, 2,   0, false, SORT_NAME,    view_fill_name},
     [ROLE]     = {"",        10, 10, 0, false, SORT_STATE,   view_fill_role},
-    [TERM]     = {"TERM",    5, 5,   2, true,  SORT_TERM,    fill_term},
-    [LAST]     = {"LAST",    6, 6,   5, true,  SORT_LAST,    fill_last},
-    [COMMIT]   = {"COMMIT",  6, 6,   4, true,  SORT_COMMIT,  fill_commit},
-    [APPLIED]  = {"APPLIED", 7, 7,   8, true,  SORT_APPLIED, fill_applied},
+    [TERM]     = {"TERM",    5, 5,   2, true,  SORT_TERM,    fill_figure},
+    [LAST]     = {"LAST",    6, 6,   5, true,  SORT_LAST,    fill_figure},
+    [COMMIT]   = {"COMMIT",  6, 6,   4, true,  SORT_COMMIT,  fill_figure},
+    [APPLIED]  = {"APPLIED", 7, 7,   8, true,  SORT_APPLIED, fill_figure},
     [BEHIND]   = {"BEHIND",  6, 6,   3, true,  SORT_LAG,     fill_behind},
-    [CPU]      = {"CPU",     4, 4,   6, true,  SORT_CPU,     view_fill_cpu},
-    [MEM]      = {"MEM",     4, 4,   7, true,  SORT_MEMORY,  view_fill_memory},
-    [DATA]     = {"STORE",   5, 5,  12, true,  SORT_DATA,    view_fill_data},
-    [SYNC]     = {"SYNC",    5, 5,  11, true,  SORT_SYNC,    view_fill_sync},
+    [CPU]      = {"CPU",     4, 4,   6, true,  SORT_CPU,     view_fill_usage},
+    [MEM]      = {"MEM",     4, 4,   7, true,  SORT_MEMORY,  view_fill_usage},
+    [DATA]     = {"STORE",   5, 5,  12, true,  SORT_DATA,    view_fill_usage},
+    [SYNC]     = {"SYNC",    5, 5,  11, true,  SORT_SYNC,    view_fill_usage},
     [RTT]      = {"RTT",     5, 6,  10, true,  SORT_RTT,     view_fill_round_trip},
     [NOTE]     = {"NOTE",    14, 14, 9, false, SORT_COUNT,   view_fill_note},
     [TIMELINE] = {"",        0, 0,   0, false, SORT_COUNT,   NULL},
@@ -97,7 +82,7 @@ void view_queens(const struct view *view, struct cells *cells, struct area area)
     own[TIMELINE].min = area.columns / 3;
     own[TIMELINE].max = area.columns;
     for (int i = 0; i < FIELDS; i++)
-        if (!hive_system_has(model_system(view->model), needs[i]))
+        if (!model_supports(view->model, needs[i]))
             own[i].min = own[i].max = 0;
     view_choose_columns(view, UI_PANEL_QUEENS, own);
     table_fit(own, area.columns - 1, places);

@@ -126,7 +126,7 @@ static void draw_queen(const struct view *view, const struct grid *grid, const s
                        struct cells *cells, struct area row)
 {
     const struct hive_health *health = &node->health;
-    struct field role = {0}, commit = {0};
+    struct field role = {0}, commit = {.width = grid->commit - 1};
     char name[HIVE_ADDRESS_BYTES];
     node_short_name(view->model, node, grid->name, name);
     cells_put(cells, row.column + 1, row.row, grid->name, view_style(node), name);
@@ -140,8 +140,8 @@ static void draw_queen(const struct view *view, const struct grid *grid, const s
     }
     if (!grid->commit)
         return;
-    view_fill_role(view, node, ROLE_COLUMNS, &role);
-    view_fill_number(node, health->log_commit, grid->commit - 1, &commit);
+    view_fill_role(view, node, &role);
+    view_fill_number(node, health->log_commit, &commit);
     cells_put(cells, row.column + grid->name + 2, row.row, ROLE_COLUMNS, role.style, role.text);
     cells_put_right(cells, row.column + row.columns - grid->commit, row.row, grid->commit - 1, commit.style,
                     commit.text);

@@ -25,7 +25,7 @@ struct ring_node {
     bool has_timer;
     int64_t timer_ms;
     double timer_share;
-    bool is_selected, is_marked, is_down, is_cut_off;
+    bool is_selected, is_marked, is_down;
     /* The nodes to which this queen's links are cut, and the nodes that follow this queen. */
     lanes_set cuts, followers;
     uint32_t tag;

@@ -106,9 +106,9 @@ bool ring_has_motion(const struct view *view)
 
 int64_t ring_travel_ms(const struct model *model)
 {
-    if (hive_system_has(model_system(model), SYSTEM_SLOW_MOTION))
+    if (model_supports(model, SYSTEM_SLOW_MOTION))
         return HIVE_SLOW_MESSAGE_MS * (int64_t)model->slow;
-    return hive_system_has(model_system(model), SYSTEM_MOTION) ? RELAYED_TRAVEL_MS : 0;
+    return model_supports(model, SYSTEM_MOTION) ? RELAYED_TRAVEL_MS : 0;
 }
 
 /* Returns true if the message from queen `from` to queen `to` carries the entry of the write that is
@@ -134,8 +134,7 @@ static void add_motion(struct ring *ring, const struct view *view, int from)
     if (!queen)
         return;
     bool leads = model->nodes[from]->health.raft_state == HIVE_RAFT_LEADER; /* it has no election timeout */
-    node->has_timer =
-        queen->timer_end_ms && !leads && hive_system_has(model_system(model), SYSTEM_SLOW_MOTION);
+    node->has_timer = queen->timer_end_ms && !leads && model_supports(model, SYSTEM_SLOW_MOTION);
     node->timer_ms = queen->timer_end_ms > model->now_ms ? queen->timer_end_ms - model->now_ms : 0;
     node->timer_share = (double)node->timer_ms / (TIMEOUT_MS * (model->slow ? model->slow : 1));
     for (size_t i = 0; travel_ms && i < queen->motion.count; i++) {
@@ -176,7 +175,6 @@ static void add_relations(struct ring *ring, const struct model *model, int at)
     }
     if (leads && node->votes < ring->needed) /* some of its voters were never seen */
         node->votes = 0;
-    node->is_cut_off = node->cuts && ring->count - lanes_size(node->cuts) < ring->needed;
 }
 
 /* Marks the queens that have the write now, and those that know of its commit. Messages are drawn late, so
@@ -282,11 +280,9 @@ static void apply_step(struct ring *ring, const struct election_step *step, bool
 /* Marks the cut links, and the queens that are down, paused or leaders, as `scene` describes them. */
 static void apply_scene(struct ring *ring, const struct lanes_scene *scene)
 {
-    lanes_set cut_off = scene_cut_off(scene, ring->count, ring->needed);
     for (int i = 0; i < ring->count; i++) {
         struct ring_node *node = &ring->nodes[i];
         node->cuts = scene->cuts[i];
-        node->is_cut_off = cut_off & LANES_BIT(i);
         node->is_down = scene->down & LANES_BIT(i);
         if (node->is_down)
             set_role(node, "DOWN", STYLE_BAD, 0);

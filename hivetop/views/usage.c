@@ -8,8 +8,10 @@
 #define LARGE_STORE_BYTES 100e6
 #define SLOW_US           50000 /* a third of the shortest election timeout */
 
-static void fill(const struct node *node, enum usage_figure figure, struct field *field)
+void view_fill_usage(const struct view *view, const struct node *node, struct field *field)
 {
+    (void)view;
+    enum usage_figure figure = (enum usage_figure)(field->sort - SORT_CPU);
     double value = node_usage(node, figure);
     if (figure == USAGE_CPU && value >= 0)
         snprintf(field->text, sizeof field->text, "%lld%%", (long long)(value + 0.5));
@@ -17,18 +19,6 @@ static void fill(const struct node *node, enum usage_figure figure, struct field
         usage_format(figure, value, field->text);
     field->style = value < 0 ? STYLE_DIM : STYLE_NORMAL;
 }
-
-#define FILL(name, figure)                                                                                   \
-    void name(const struct view *view, const struct node *node, int width, struct field *field)              \
-    {                                                                                                        \
-        (void)view, (void)width;                                                                             \
-        fill(node, figure, field);                                                                           \
-    }
-
-FILL(view_fill_cpu, USAGE_CPU)
-FILL(view_fill_memory, USAGE_MEMORY)
-FILL(view_fill_data, USAGE_DATA)
-FILL(view_fill_sync, USAGE_SYNC)
 
 /* Returns true if any node in `rows` reports the figure of the column `sort`, or its companion: processor and
  * memory count together, and so do data and sync. A rate is known a moment later than its companion, and its

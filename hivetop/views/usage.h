@@ -4,11 +4,8 @@
 
 #include "views/view.h"
 
-/* Each of these four functions writes one figure of the node's use of resources into a field of its row. */
-void view_fill_cpu(const struct view *view, const struct node *node, int width, struct field *field);
-void view_fill_memory(const struct view *view, const struct node *node, int width, struct field *field);
-void view_fill_data(const struct view *view, const struct node *node, int width, struct field *field);
-void view_fill_sync(const struct view *view, const struct node *node, int width, struct field *field);
+/* Fills the field with the figure of the node's use of resources that the field's column shows. */
+void view_fill_usage(const struct view *view, const struct node *node, struct field *field);
 
 /* Hides the columns whose figures no node of the panel reports, and the optional columns in which no node has
  * an unusual value. The column by which the rows are sorted gets priority. Call this before table_fit. */

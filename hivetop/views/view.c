@@ -11,9 +11,6 @@
 #include "ui/keys.h"
 #include "ui/ui.h"
 
-static void table_row(struct cells *cells, const struct column *columns, const struct place *places,
-                      int column, int row, const struct view *view, const struct node *node);
-
 /* The sign of a node's state. */
 static char sign_of(const struct view *view, const struct node *node)
 {
@@ -38,19 +35,13 @@ bool view_is_stale(const struct node *node)
 
 enum style view_style(const struct node *node)
 {
-    switch (node->condition) {
-    case CONDITION_NEW:
-    case CONDITION_STARTING:
-        return STYLE_DIM;
-    case CONDITION_SILENT:
-        return STYLE_WARNING;
-    case CONDITION_PAUSED:
-        return STYLE_PAUSED;
-    case CONDITION_DOWN:
-        return STYLE_BAD;
-    case CONDITION_UP:
-        break;
-    }
+    static const enum style styles[] = {[CONDITION_NEW] = STYLE_DIM,
+                                        [CONDITION_STARTING] = STYLE_DIM,
+                                        [CONDITION_SILENT] = STYLE_WARNING,
+                                        [CONDITION_PAUSED] = STYLE_PAUSED,
+                                        [CONDITION_DOWN] = STYLE_BAD};
+    if (node->condition != CONDITION_UP)
+        return styles[node->condition];
     if (node->role == HIVE_ROLE_DRONE)
         return node->health.ready ? STYLE_NORMAL : STYLE_DIM;
     return node->health.raft_state == HIVE_RAFT_LEADER      ? STYLE_LEADER
@@ -65,27 +56,25 @@ const char *view_progress(const struct hive_peer_health *peer)
                                                  : peer->state;
 }
 
-void view_fill_name(const struct view *view, const struct node *node, int width, struct field *field)
+void view_fill_name(const struct view *view, const struct node *node, struct field *field)
 {
     char name[HIVE_ADDRESS_BYTES];
-    node_short_name(view->model, node, width, name);
+    node_short_name(view->model, node, field->width, name);
     snprintf(field->text, sizeof field->text, "%.*s", (int)sizeof field->text - 1, name);
     field->style =
         ui_matches_node(view->ui, view->model, &view->summary, node) ? STYLE_FOUND : view_style(node);
 }
 
-void view_fill_mark(const struct view *view, const struct node *node, int width, struct field *field)
+void view_fill_mark(const struct view *view, const struct node *node, struct field *field)
 {
-    (void)width;
     char sign = sign_of(view, node);
     snprintf(field->text, sizeof field->text, "%c", sign);
     field->style = sign == ' ' ? STYLE_NORMAL : sign == '!' ? STYLE_WARNING : view_style(node);
 }
 
 /* What does not work has its age beside it: "DOWN 12s". */
-void view_fill_role(const struct view *view, const struct node *node, int width, struct field *field)
+void view_fill_role(const struct view *view, const struct node *node, struct field *field)
 {
-    (void)width;
     char age[FORMAT_BYTES] = "";
     bool is_mute = node->condition > CONDITION_UP;
     if (is_mute && node->since_ms)
@@ -95,29 +84,27 @@ void view_fill_role(const struct view *view, const struct node *node, int width,
     field->style = node->condition == CONDITION_DOWN ? STYLE_BAD_BLOCK : view_style(node);
 }
 
-void view_fill_number(const struct node *node, uint64_t number, int width, struct field *field)
+void view_fill_number(const struct node *node, uint64_t number, struct field *field)
 {
     char text[FORMAT_BYTES] = "-";
     if (node->has_health)
-        format_count(number, view_is_stale(node) ? "~" : "", width, text);
+        format_count(number, view_is_stale(node) ? "~" : "", field->width, text);
     snprintf(field->text, sizeof field->text, "%s", text);
     field->style = view_is_stale(node) ? STYLE_DIM : STYLE_NORMAL;
 }
 
 /* The usual one: a number that changes with each poll would draw the eye to nothing. */
-void view_fill_round_trip(const struct view *view, const struct node *node, int width, struct field *field)
+void view_fill_round_trip(const struct view *view, const struct node *node, struct field *field)
 {
-    (void)width;
     char text[FORMAT_BYTES] = "-";
-    bool is_measured = node->usual_trip_us || hive_system_has(model_system(view->model), SYSTEM_EXACT_ROLES);
+    bool is_measured = node->usual_trip_us || model_supports(view->model, SYSTEM_EXACT_ROLES);
     if (node->condition == CONDITION_UP && node->failures == 0 && is_measured)
         format_round_trip(node->usual_trip_us, text);
     snprintf(field->text, sizeof field->text, "%s", text);
 }
 
-void view_fill_note(const struct view *view, const struct node *node, int width, struct field *field)
+void view_fill_note(const struct view *view, const struct node *node, struct field *field)
 {
-    (void)width;
     bool is_well = !diagnosis_of_node(view->model, &view->summary, node, field->text, sizeof field->text);
     /* The second line names the node at the other end of a faulty link, and that node has the note. */
     if (!is_well && !diagnosis_is_unwell(view->model, &view->summary, node) && !ui_is_for_scripts(view->ui))
@@ -202,13 +189,30 @@ static void draw_hidden(const struct view *view, struct cells *cells, struct are
         cells_put(cells, area.column + 3, area.row + 1 + (int)shown, area.columns - 3, STYLE_DIM, text);
 }
 
+static void table_row(struct cells *cells, const struct column *columns, const struct place *places,
+                      int column, int row, const struct view *view, const struct node *node)
+{
+    for (int i = 0; columns[i].title; i++) {
+        if (columns[i].sort == SORT_NAME && ui_is_marked(view->ui, node)) /* in the blank before the name */
+            cells_draw(cells, column + places[i].start - 1, row, STYLE_WARNING, L'+');
+        if (!places[i].width || !columns[i].fill)
+            continue;
+        struct field field = {.width = places[i].width, .sort = columns[i].sort, .style = STYLE_NORMAL};
+        columns[i].fill(view, node, &field);
+        if (field.is_bar)
+            cells_bar(cells, column + places[i].start, row, places[i].width, field.style, field.share);
+        else
+            table_put(cells, &columns[i], &places[i], column, row, field.style, field.text);
+    }
+}
+
 void view_table(const struct view *view, struct cells *cells, struct area area, enum ui_panel panel,
                 const char *title, const struct column *columns, const struct place *places)
 {
     bool is_focused = view_is_focused(view, panel);
     enum style style = is_focused ? STYLE_FOCUS : STYLE_HEADING;
     int height = area.rows - 1, row = area.row + 1;
-    table_titles(cells, columns, places, area.column + 1, area.row, STYLE_HEADING, view->ui);
+    table_titles(cells, columns, places, area.column + 1, area.row, view->ui);
     cells_put(cells, area.column + 2, area.row, area.columns - 2, style, title);
     if (!view->ui->is_print_out)
         cells_tag(cells, area.column + 2, area.row, cells_width(title), TAG(TAG_TITLE, SORT_NAME));
@@ -301,8 +305,7 @@ int view_paragraph(struct cells *cells, struct area area, int row, const char *l
         line[bytes] = '\0';
         if (row >= 0 && row < area.rows) {
             cells_put(cells, area.column + 1, area.row + row, label_columns, STYLE_DIM, label);
-            if (width > 0)
-                cells_put(cells, area.column + left, area.row + row, width, style, line);
+            cells_put(cells, area.column + left, area.row + row, width, style, line);
         }
         text += bytes;
         text += *text == ' ' || *text == '\n';
@@ -351,8 +354,8 @@ void table_fit(const struct column *columns, int width, struct place places[TABL
     }
 }
 
-static void put(struct cells *cells, const struct column *column, const struct place *place, int left,
-                int row, enum style style, const char *text)
+void table_put(struct cells *cells, const struct column *column, const struct place *place, int left, int row,
+               enum style style, const char *text)
 {
     if (column->is_right)
         cells_put_right(cells, left + place->start, row, place->width, style, text);
@@ -369,39 +372,22 @@ static wchar_t arrow(const struct cells *cells, const struct ui *ui)
 }
 
 void table_titles(struct cells *cells, const struct column *columns, const struct place *places, int column,
-                  int row, enum style style, const struct ui *ui)
+                  int row, const struct ui *ui)
 {
     for (int i = 0; columns[i].title; i++) {
         int width = places[i].width, title = cells_width(columns[i].title);
         int left = column + places[i].start;
         /* The title of the panel covers most of the states, which have no title of their own. */
         if (width && columns[i].sort == SORT_STATE && ui->lists.sort == SORT_STATE && !ui->is_print_out)
-            cells_draw(cells, left + width - 1, row, style, arrow(cells, ui));
+            cells_draw(cells, left + width - 1, row, STYLE_HEADING, arrow(cells, ui));
         if (!width || !title)
             continue;
-        put(cells, &columns[i], &places[i], column, row, style, columns[i].title);
+        table_put(cells, &columns[i], &places[i], column, row, STYLE_HEADING, columns[i].title);
         if (columns[i].sort == SORT_COUNT || ui->is_print_out)
             continue;
         cells_tag(cells, left, row, width, TAG(TAG_TITLE, columns[i].sort));
         if (columns[i].sort == ui->lists.sort && (ui->lists.sort != SORT_NAME || ui->lists.is_sort_reversed))
-            cells_draw(cells, left + (columns[i].is_right || title > width ? width : title), row, style,
-                       arrow(cells, ui));
-    }
-}
-
-static void table_row(struct cells *cells, const struct column *columns, const struct place *places,
-                      int column, int row, const struct view *view, const struct node *node)
-{
-    for (int i = 0; columns[i].title; i++) {
-        if (columns[i].sort == SORT_NAME && ui_is_marked(view->ui, node)) /* in the blank before the name */
-            cells_draw(cells, column + places[i].start - 1, row, STYLE_WARNING, L'+');
-        if (!places[i].width || !columns[i].fill)
-            continue;
-        struct field field = {.style = STYLE_NORMAL};
-        columns[i].fill(view, node, places[i].width, &field);
-        if (field.is_bar)
-            cells_bar(cells, column + places[i].start, row, places[i].width, field.style, field.share);
-        else
-            put(cells, &columns[i], &places[i], column, row, field.style, field.text);
+            cells_draw(cells, left + (columns[i].is_right || title > width ? width : title), row,
+                       STYLE_HEADING, arrow(cells, ui));
     }
 }

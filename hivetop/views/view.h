@@ -136,6 +136,9 @@ void view_timeline_heading(const struct view *view, struct cells *cells, struct 
 void view_timeline(const struct view *view, struct cells *cells, struct area area, const struct node *node);
 
 struct field {
+    /* The column for which the field is filled: its width, and which figure it shows. */
+    int width;
+    enum sort_column sort;
     char text[TABLE_FIELD_BYTES];
     enum style style;
     /* A bar instead of the text, full by this share. */
@@ -153,7 +156,7 @@ struct column {
     bool is_right;
     /* For clicks on the title; SORT_COUNT: not sortable. */
     enum sort_column sort;
-    void (*fill)(const struct view *view, const struct node *node, int width, struct field *field);
+    void (*fill)(const struct view *view, const struct node *node, struct field *field);
 };
 
 struct place {
@@ -164,18 +167,22 @@ struct place {
 /* Divides `width` among the columns. */
 void table_fit(const struct column *columns, int width, struct place places[TABLE_COLUMNS]);
 
+/* Draws `text` into the place of a column, aligned as the column says. The table begins at `left`. */
+void table_put(struct cells *cells, const struct column *column, const struct place *place, int left, int row,
+               enum style style, const char *text);
+
 /* Draws the titles, with an arrow at the column that the rows are sorted by. */
 void table_titles(struct cells *cells, const struct column *columns, const struct place *places, int column,
-                  int row, enum style style, const struct ui *ui);
+                  int row, const struct ui *ui);
 
 /* Columns that queens and drones have in common. */
-void view_fill_name(const struct view *view, const struct node *node, int width, struct field *field);
-void view_fill_mark(const struct view *view, const struct node *node, int width, struct field *field);
-void view_fill_role(const struct view *view, const struct node *node, int width, struct field *field);
+void view_fill_name(const struct view *view, const struct node *node, struct field *field);
+void view_fill_mark(const struct view *view, const struct node *node, struct field *field);
+void view_fill_role(const struct view *view, const struct node *node, struct field *field);
 /* A number that the node has reported, marked with ~ if it is old. */
-void view_fill_number(const struct node *node, uint64_t number, int width, struct field *field);
-void view_fill_round_trip(const struct view *view, const struct node *node, int width, struct field *field);
-void view_fill_note(const struct view *view, const struct node *node, int width, struct field *field);
+void view_fill_number(const struct node *node, uint64_t number, struct field *field);
+void view_fill_round_trip(const struct view *view, const struct node *node, struct field *field);
+void view_fill_note(const struct view *view, const struct node *node, struct field *field);
 
 /* The task with that id, which a drone runs: what it is in a word, and for how long it has run. Returns
  * NULL if only the id is known: the list of tasks is not recorded, and not there yet at first. */

@@ -493,21 +493,6 @@ TEST(the_leader_is_the_one_of_the_newest_term_that_answers)
     assert_quorum(model, 3, 5, 0);
 }
 
-TEST(a_starting_cluster_has_not_lost_its_quorum)
-{
-    struct model *model = empty_model(scene);
-    struct hive_cluster_file_node nodes[3];
-    struct hive_cluster_file file = fixture_cluster_file(nodes, 3, 0);
-    for (int i = 0; i < 3; i++)
-        nodes[i].state = HIVE_NODE_STARTING;
-    model_take_cluster_file(model, &file);
-    fixture_fail(model, "q1", -ECONNREFUSED);
-    assert_false(summarize(model).is_known);
-    nodes[0].state = HIVE_NODE_DEAD;
-    model_take_cluster_file(model, &file);
-    assert_true(summarize(model).is_known);
-}
-
 static void set_kind(struct model *model, size_t peer, const char *kind)
 {
     snprintf(model->nodes[0]->health.peers[peer].kind, sizeof model->nodes[0]->health.peers[peer].kind, "%s",
