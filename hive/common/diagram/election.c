@@ -208,16 +208,13 @@ static void add_answer(const struct search *search, const struct hive_event *eve
     }
     struct election_step *request = find_step(election, request_for(kind), event->term, candidate);
     /* A queen reports a repeated pre-vote only once, which can be long before the leader was lost. */
-    if (!request && event >= search->begin && hive_reason_of(event) == HIVE_REASON_OLDER_LOG) {
+    bool proves_pre_vote = event >= search->begin && hive_reason_of(event) == HIVE_REASON_OLDER_LOG;
+    if (!request && (request_for(kind) == ELECTION_CANDIDATE || proves_pre_vote)) {
         request = add_step(election, request_for(kind), event, candidate, LANES_BIT(candidate));
         request->is_inferred = true;
     }
-    if (request_for(kind) == ELECTION_PRE_VOTE && (!request || event->time_us < request->time_us - SKEW_US))
+    if (!request || (request_for(kind) == ELECTION_PRE_VOTE && event->time_us < request->time_us - SKEW_US))
         return; /* the answer belongs to an earlier attempt at this term */
-    if (!request) {
-        request = add_step(election, ELECTION_CANDIDATE, event, candidate, LANES_BIT(candidate));
-        request->is_inferred = true;
-    }
     int64_t asked_us = request->time_us;
     struct election_step *answer = add_step(election, kind, event, candidate, LANES_BIT(voter));
     answer->reached = LANES_BIT(candidate);
