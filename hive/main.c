@@ -53,16 +53,15 @@ static int fail(const struct hive_error *error)
 
 static int run_node(struct cli_node *node)
 {
-    struct node_config config;
     struct hive_error error = {{0}};
     mallopt(M_TRIM_THRESHOLD, SPARE_MEMORY_BYTES);
     mallopt(M_MMAP_THRESHOLD, OWN_PAGES_BYTES);
     /* No lists of small free blocks: a busy leader would spend several percent of its time merging them. */
     mallopt(M_MXFAST, 0);
-    int result = cli_node_configure(node, &config, &error);
+    int result = cli_node_configure(node, &error);
     if (result)
         return result == -EINVAL ? hive_options_usage_error(&program, &error) : fail(&error);
-    return node_run(&config, &error) ? fail(&error) : HIVE_EXIT_OK;
+    return node_run(&node->config, &error) ? fail(&error) : HIVE_EXIT_OK;
 }
 
 int main(int argc, char **argv)

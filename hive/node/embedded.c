@@ -16,6 +16,7 @@
 #include "hive/memory.h"
 #include "node/node.h"
 #include "node/options.h"
+#include "options/words.h"
 #include "queen/queen.h"
 #include "queen/watch.h"
 
@@ -55,7 +56,6 @@ struct hive_queen {
     char **arguments;     /* owned */
     char *data_directory; /* owned: a full path, since the program may change its working directory */
     struct cli_node options;
-    struct node_config config;
     struct node node;
     struct hive_http_client *client;
     uv_idle_t deliver;    /* active: there are changes to report */
@@ -143,6 +143,7 @@ static void on_answer(enum hive_exit exit_status, struct hive_answer *http, cons
 static void send_request(struct request *request)
 {
     struct hive_queen *queen = request->queen;
+    const char *token = queen->options.config.token;
     struct hive_target target = {.addresses = hive_calloc(1, sizeof *target.addresses), .count = 1};
     struct hive_call call = {
         .method = "GET", .path = request->path, .timeout_ms = REQUEST_MS, .is_idempotent = true};
@@ -163,7 +164,7 @@ static void send_request(struct request *request)
             .is_keyed = true,
         };
     snprintf(target.addresses[0], sizeof target.addresses[0], "%s", queen->node.address);
-    snprintf(target.token, sizeof target.token, "%s", queen->config.token ? queen->config.token : "");
+    snprintf(target.token, sizeof target.token, "%s", token ? token : "");
     request->call = hive_call_start(queen->client, &target, &call, on_answer, request);
     hive_target_finish(&target);
 }
@@ -311,34 +312,29 @@ int hive_queen_watch(struct hive_queen *queen, const char *prefix, hive_queen_ch
 /* Reads the options as the program hive does. */
 static int configure(struct hive_queen *queen, const char *const *options, struct hive_error *error)
 {
-    int count = 0, code;
-    while (options[count])
-        count++;
-    char **arguments = hive_calloc((size_t)count + 3, sizeof *arguments);
-    arguments[0] = hive_strdup("hive");
-    arguments[1] = hive_strdup("--queen");
-    for (int i = 0; i < count; i++)
-        arguments[i + 2] = hive_strdup(options[i]);
+    struct words arguments = {0};
+    words_copy(&arguments, "hive", "--queen");
+    words_copy_all(&arguments, options);
     queen->options = CLI_NODE_DEFAULTS;
-    code = hive_options_parse(&command, count + 2, arguments, &queen->options, NULL, error);
+    int code =
+        hive_options_parse(&command, (int)arguments.count, arguments.items, &queen->options, NULL, error);
     if (code > 0)
         code = hive_error_set(error, -EINVAL, "an embedded queen takes no --help and no --version");
     if (!code)
-        code = cli_node_configure(&queen->options, &queen->config, error);
-    char *present = code || *queen->config.data_directory == '/' ? NULL : getcwd(NULL, 0);
+        code = cli_node_configure(&queen->options, error);
+    const char *directory = queen->options.config.data_directory;
+    char *present = code || *directory == '/' ? NULL : getcwd(NULL, 0);
     if (present)
-        queen->config.data_directory = queen->data_directory =
-            hive_format("%s/%s", present, queen->config.data_directory);
+        queen->options.config.data_directory = queen->data_directory =
+            hive_format("%s/%s", present, directory);
     free(present);
-    queen->arguments = arguments; /* the options point into them */
+    queen->arguments = arguments.items; /* the options point into them */
     return code;
 }
 
 static void free_queen(struct hive_queen *queen)
 {
-    for (char **argument = queen->arguments; argument && *argument; argument++)
-        free(*argument);
-    free(queen->arguments);
+    words_free(queen->arguments);
     free(queen->data_directory);
     cli_node_finish(&queen->options);
     free(queen);
@@ -352,9 +348,9 @@ int hive_queen_start(uv_loop_t *loop, const char *const *options, struct hive_qu
     TAILQ_INIT(&queen->waiting);
     int code = configure(queen, options, error);
     if (!code)
-        code = node_prepare(&queen->config, error);
+        code = node_prepare(&queen->options.config, error);
     if (!code)
-        code = node_start(&queen->node, &queen->config, loop, error);
+        code = node_start(&queen->node, &queen->options.config, loop, error);
     if (code) {
         free_queen(queen);
         return code;

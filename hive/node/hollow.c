@@ -159,7 +159,6 @@ void hollow_drones_destroy(struct node *first)
 {
     struct hollow_drones *others = first->others;
     for (size_t i = 0; others && i < others->count; i++)
-        if (others->drones[i].node.drone)
-            drone_destroy(others->drones[i].node.drone);
+        drone_destroy(others->drones[i].node.drone);
     free(others);
 }

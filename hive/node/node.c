@@ -411,8 +411,7 @@ void node_stop(struct node *node)
     free(node->fetches);
     cJSON_Delete(node->applies.reports);
     queen_destroy(node->queen);
-    if (node->drone)
-        drone_destroy(node->drone);
+    drone_destroy(node->drone);
     hollow_drones_destroy(node);
     faults_destroy(node->faults);
 }
@@ -465,15 +464,14 @@ int node_start(struct node *node, const struct node_config *config, uv_loop_t *l
         code = identity_start(config->identity, node, error);
     if (!code && !config->hollow)
         node_usage_start(node);
-    if (code)
+    if (code) {
         node_stop(node);
-    else
-        hive_log_info("started", LOG_S("mode", hive_mode_names[config->mode]),
-                      LOG_S("address", node->address), LOG_S("version", HIVE_VERSION),
-                      LOG_N("pid", getpid()));
-    if (!code)
-        warn_if_unreachable(node->address, is_loopback);
-    return code;
+        return code;
+    }
+    hive_log_info("started", LOG_S("mode", hive_mode_names[config->mode]), LOG_S("address", node->address),
+                  LOG_S("version", HIVE_VERSION), LOG_N("pid", getpid()));
+    warn_if_unreachable(node->address, is_loopback);
+    return 0;
 }
 
 /* False if `path` was removed or replaced: everything that is written to the open files would be lost. */

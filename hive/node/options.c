@@ -22,6 +22,7 @@
 #define QUEEN_PORT     8080
 #define DRONE_PORT     5001
 #define DRONE_CAPACITY 4
+#define DRONE_LOST_MS  5000
 #define DEFAULT_HOST   "127.0.0.1"
 #define MAKE_TOKEN     "(umask 077; head -c 18 /dev/urandom | base64 >FILE)"
 
@@ -41,14 +42,11 @@ static int configure_allow(const struct cli_node *node, struct node_config *conf
         config->allow_exec |= is_exec;
         config->allow_container |= !is_exec;
     }
-    if (node->task_ports && ports_parse_range(node->task_ports, &(struct port_range){0}))
+    if (config->task_ports && ports_parse_range(config->task_ports, &(struct port_range){0}))
         return hive_error_set(
             error, -EINVAL,
             "--task-ports %.40s: give the first and last port, from 1024 up, as in 20000-20999",
-            node->task_ports);
-    config->task_ports = node->task_ports;
-    config->engine = node->engine;
-    config->engine_args = node->engine_args;
+            config->task_ports);
     cgroup_capacity(NULL, &config->cpus, &config->memory_mb);
     if (node->cpus)
         config->cpus = (int)node->cpus;
@@ -93,19 +91,19 @@ static int check_mode(const struct cli_node *node, struct hive_error *error)
         const char *option;
         bool is_for_queens, is_given;
     } options[] = {
-        {"join", true, node->join.count > 0},
-        {"standby", true, node->standby},
-        {"restore", true, node->restore != NULL},
-        {"force-new-cluster", true, node->force_new_cluster},
-        {"state-machine", true, node->state_machine != NULL},
-        {"name", false, node->name != NULL},
+        {"join", true, node->config.join.count > 0},
+        {"standby", true, node->config.standby},
+        {"restore", true, node->config.restore != NULL},
+        {"force-new-cluster", true, node->config.force_new_cluster},
+        {"state-machine", true, node->config.state_machine != NULL},
+        {"name", false, node->config.name != NULL},
         {"hollow", false, node->hollow > 0},
         {"capacity", false, node->capacity > 0},
         {"allow", false, node->allow.count > 0},
         {"label", false, node->labels.count > 0},
         {"cpus", false, node->cpus > 0},
         {"memory", false, node->memory_mb > 0},
-        {"task-ports", false, node->task_ports != NULL},
+        {"task-ports", false, node->config.task_ports != NULL},
         {"on-exit", false, node->on_exit >= 0},
     };
     for (size_t i = 0; i < sizeof options / sizeof *options; i++)
@@ -113,19 +111,19 @@ static int check_mode(const struct cli_node *node, struct hive_error *error)
             return hive_error_set(error, -EINVAL, "--%s is for %s", options[i].option,
                                   is_drone ? "queens: leave it out, or add --queen"
                                            : "drones: leave it out, or run a drone with --queen-host");
-    if (is_drone && node->read_lease) /* 0.3.0 accepted it */
+    if (is_drone && node->config.read_lease) /* 0.3.0 accepted it */
         hive_log_warning("--read-lease has no effect on a drone", LOG_S("advice", "leave it out"));
-    if (node->state_machine && !*node->state_machine)
+    if (node->config.state_machine && !*node->config.state_machine)
         return hive_error_set(error, -EINVAL, "--state-machine is empty: give a command, or leave it out");
     if (node->hollow && node->allow.count)
         return hive_error_set(
             error, -EINVAL,
             "--hollow and --allow cannot be combined: hollow drones take all tasks and run none");
-    if (node->name && !hive_is_name(node->name))
+    if (node->config.name && !hive_is_name(node->config.name))
         return hive_error_set(
             error, -EINVAL,
             "invalid name '%.80s': use up to %d letters, digits and . _ -, starting with a letter or digit",
-            node->name, HIVE_NAME_BYTES - 1);
+            node->config.name, HIVE_NAME_BYTES - 1);
     return 0;
 }
 
@@ -137,9 +135,9 @@ static int check_origin(const struct cli_node *node, struct hive_error *error)
         bool is_given;
     } ways[] = {
         {"queen-list", "forms a new group with those queens", node->queen_list.count > 0},
-        {"join", "joins an existing group", node->join.count > 0},
-        {"standby", "waits to be added to a group", node->standby},
-        {"restore", "starts a new group from a backup", node->restore != NULL},
+        {"join", "joins an existing group", node->config.join.count > 0},
+        {"standby", "waits to be added to a group", node->config.standby},
+        {"restore", "starts a new group from a backup", node->config.restore != NULL},
     };
     size_t first = sizeof ways / sizeof *ways;
     for (size_t i = 0; i < sizeof ways / sizeof *ways; i++) {
@@ -152,41 +150,37 @@ static int check_origin(const struct cli_node *node, struct hive_error *error)
                                   ways[i].option, ways[i].meaning);
         first = i;
     }
-    if (node->force_new_cluster && node->restore)
+    if (node->config.force_new_cluster && node->config.restore)
         return hive_error_set(error, -EINVAL,
                               "--force-new-cluster and --restore cannot be combined: the first continues "
                               "with the log in --data-dir, the second starts from a backup");
-    if (node->force && !node->force_new_cluster)
+    if (node->config.force && !node->config.force_new_cluster)
         return hive_error_set(error, -EINVAL, "--force needs --force-new-cluster");
-    if (node->restore && !*node->restore)
+    if (node->config.restore && !*node->config.restore)
         return hive_error_set(error, -EINVAL, "--restore is empty: give the name of a backup file");
     return 0;
 }
 
-static int64_t drone_lost_ms(const struct cli_node *node)
+static int check_times(const struct node_config *config, struct hive_error *error)
 {
-    return node->drone_lost_ms ? node->drone_lost_ms : 5000;
-}
-
-static int check_times(const struct cli_node *node, struct hive_error *error)
-{
-    if (node->heartbeat_ms >= node->election_timeout.min_ms)
+    if (config->heartbeat_ms >= config->election_timeout.min_ms)
         return hive_error_set(
             error, -EINVAL,
             "--heartbeat (%lld ms) must be shorter than the minimum of --election-timeout (%lld ms), or "
             "followers start elections although the leader is alive: use a third of it or less",
-            (long long)node->heartbeat_ms, (long long)node->election_timeout.min_ms);
-    if (node->read_lease && node->election_timeout.min_ms < HIVE_READ_LEASE_MS)
+            (long long)config->heartbeat_ms, (long long)config->election_timeout.min_ms);
+    if (config->read_lease && config->election_timeout.min_ms < HIVE_READ_LEASE_MS)
         return hive_error_set(
             error, -EINVAL,
             "--read-lease needs an --election-timeout of %d ms or more, which is the length of the lease",
             HIVE_READ_LEASE_MS);
-    if (node->drone_heartbeat_ms >= node->drone_suspect_ms || node->drone_suspect_ms >= drone_lost_ms(node))
+    if (config->drone_heartbeat_ms >= config->drone_suspect_ms ||
+        config->drone_suspect_ms >= config->drone_lost_ms)
         return hive_error_set(error, -EINVAL,
                               "--drone-heartbeat (%lld ms), --drone-suspect (%lld ms) and --drone-lost (%lld "
                               "ms) must each be longer than the one before",
-                              (long long)node->drone_heartbeat_ms, (long long)node->drone_suspect_ms,
-                              (long long)drone_lost_ms(node));
+                              (long long)config->drone_heartbeat_ms, (long long)config->drone_suspect_ms,
+                              (long long)config->drone_lost_ms);
     return 0;
 }
 
@@ -247,7 +241,7 @@ static int parse_listen(const struct cli_node *node, struct hive_address *listen
     bool is_founder = node->queen_list.count && !node->advertise;
     const struct hive_strings *queens = !node->queen ? &node->queen_hosts
                                         : is_founder ? &node->queen_list
-                                                     : &node->join;
+                                                     : &node->config.join;
     int result = find_own_host(queens, listen->host, error);
     /* The network may come later: then a supervisor starts the node again. */
     return result ? hive_error_prefix(error, result,
@@ -341,12 +335,11 @@ static int configure_queens(struct cli_node *node, struct node_config *config, s
     if (result)
         return result;
     config->queens = *list;
-    bool is_joining = node->join.count > 0;
-    result = normalise("join", config->address, &node->join, error);
+    bool is_joining = config->join.count > 0;
+    result = normalise("join", config->address, &config->join, error);
     if (result)
         return result;
-    config->join = node->join;
-    if (is_joining && node->join.count == 0)
+    if (is_joining && config->join.count == 0)
         return hive_error_set(
             error, -EINVAL, "--join is this queen's own address: give the address of a member of the group");
     if (!node->queen && list->count == 0)
@@ -417,15 +410,13 @@ static int configure_token(struct cli_node *node, struct node_config *config, st
     return result;
 }
 
-static int configure_tls(const struct cli_node *node, struct node_config *config, struct hive_error *error)
+static int check_tls(const struct node_config *config, struct hive_error *error)
 {
-    config->tls = (struct hive_tls_files){
-        .ca = node->tls_ca, .certificate = node->tls_certificate, .key = node->tls_key};
-    int given = !!node->tls_ca + !!node->tls_certificate + !!node->tls_key;
+    int given = !!config->tls.ca + !!config->tls.certificate + !!config->tls.key;
     if (given && given < 3)
         return hive_error_set(error, -EINVAL,
                               "--tls-cert, --tls-key and --tls-ca belong together: give all three");
-    return given && node->insecure
+    return given && config->insecure
                ? hive_error_set(error, -EINVAL,
                                 "--insecure and --tls-cert cannot be combined: leave out --insecure")
                : 0;
@@ -471,11 +462,10 @@ static int check_exposure(struct cli_node *node, struct node_config *config, str
 static int configure_data_directory(struct cli_node *node, struct node_config *config,
                                     struct hive_error *error)
 {
-    config->data_directory = node->data_directory;
-    if (node->data_directory && !*node->data_directory)
+    if (config->data_directory && !*config->data_directory)
         return hive_error_set(error, -EINVAL,
                               "--data-dir is empty: give the name of a directory, or leave it out");
-    if (node->data_directory || (!node->queen && !node->allow.count && !config->identity))
+    if (config->data_directory || (!node->queen && !node->allow.count && !config->identity))
         return 0;
     if (!config->address[0])
         return hive_error_set(
@@ -487,47 +477,24 @@ static int configure_data_directory(struct cli_node *node, struct node_config *c
     return result;
 }
 
-int cli_node_configure(struct cli_node *node, struct node_config *config, struct hive_error *error)
+int cli_node_configure(struct cli_node *node, struct hive_error *error)
 {
+    struct node_config *config = &node->config;
     hive_log_configure((enum hive_log_level)node->log_level, (enum hive_log_format)node->log_format);
-    *config = (struct node_config){
-        .mode = node->queen ? HIVE_MODE_QUEEN : HIVE_MODE_DRONE,
-        .insecure = node->insecure,
-        .enable_faults = node->enable_faults,
-        .election_timeout = node->election_timeout,
-        .heartbeat_ms = node->heartbeat_ms,
-        .drone_heartbeat_ms = node->drone_heartbeat_ms,
-        .drone_suspect_ms = node->drone_suspect_ms,
-        .drone_lost_ms = drone_lost_ms(node),
-        .has_drone_lost = node->drone_lost_ms > 0,
-        .request_timeout_ms = node->request_timeout_ms,
-        .standby = node->standby,
-        .restore = node->restore,
-        .force_new_cluster = node->force_new_cluster,
-        .force = node->force,
-        .snapshot_entries = node->snapshot_entries,
-        .snapshot_bytes = node->snapshot_bytes,
-        .snapshot_interval_ms = node->snapshot_interval_ms,
-        .max_store_bytes = node->max_store_bytes,
-        .keep_files_ms = node->keep_files_ms,
-        .state_machine = node->state_machine,
-        .read_lease = node->read_lease,
-        .clock_drift_percent = (int)node->clock_drift_percent,
-        .log_file = node->log_file,
-        .name = node->name,
-        .hollow = (int)node->hollow,
-        .capacity = node->capacity ? (int)node->capacity : DRONE_CAPACITY,
-        .register_ms = node->register_ms,
-        .keep_programs = node->on_exit > 0,
-        .max_grace_ms = node->max_grace_ms,
-    };
+    config->mode = node->queen ? HIVE_MODE_QUEEN : HIVE_MODE_DRONE;
+    config->drone_lost_ms = node->drone_lost_ms ? node->drone_lost_ms : DRONE_LOST_MS;
+    config->has_drone_lost = node->drone_lost_ms > 0;
+    config->clock_drift_percent = (int)node->clock_drift_percent;
+    config->hollow = (int)node->hollow;
+    config->capacity = node->capacity ? (int)node->capacity : DRONE_CAPACITY;
+    config->keep_programs = node->on_exit > 0;
     int result = check_mode(node, error);
     if (!result)
         result = configure_token(node, config, error);
     if (!result)
         result = check_origin(node, error);
     if (!result)
-        result = check_times(node, error);
+        result = check_times(config, error);
     if (!result)
         result = configure_listen(node, config, error);
     if (!result)
@@ -535,7 +502,7 @@ int cli_node_configure(struct cli_node *node, struct node_config *config, struct
     if (!result)
         result = configure_queens(node, config, error);
     if (!result)
-        result = configure_tls(node, config, error);
+        result = check_tls(config, error);
     if (!result)
         result = check_exposure(node, config, error);
     if (!result)
@@ -549,7 +516,7 @@ void cli_node_finish(struct cli_node *node)
 {
     hive_strings_finish(&node->queen_hosts);
     hive_strings_finish(&node->queen_list);
-    hive_strings_finish(&node->join);
+    hive_strings_finish(&node->config.join);
     hive_strings_finish(&node->allow);
     hive_strings_finish(&node->labels);
     identity_finish(&node->identity);
@@ -586,7 +553,7 @@ const struct hive_option cli_node_options[] = {
      .help = "Listen on this address; overrides --interface and --port"},
     {OPTION("advertise", STRING, advertise, "HOST:PORT"),
      .help = "The address that others use to reach this node (default: the one it listens on)"},
-    {OPTION("data-dir", STRING, data_directory, "DIR"),
+    {OPTION("data-dir", STRING, config.data_directory, "DIR"),
      .help = "Directory for a queen's log and snapshots, or for the output of a drone's programs (default: "
              "nodes/HOST_PORT in $XDG_STATE_HOME/hive, with the address of the first start)",
      .completion = "directory"},
@@ -602,17 +569,18 @@ const struct hive_option cli_node_options[] = {
      .help =
          "File with another token that is accepted, too, while the token is changed: see docs/operations.md",
      .completion = "file"},
-    {OPTION("tls-cert", STRING, tls_certificate, "FILE"),
+    {OPTION("tls-cert", STRING, config.tls.certificate, "FILE"),
      .help = "Encrypt all connections. This is the node's certificate, for the address that others use to "
              "reach it; all files are in PEM format",
      .completion = "file"},
-    {OPTION("tls-key", STRING, tls_key, "FILE"), .help = "The private key of this certificate",
+    {OPTION("tls-key", STRING, config.tls.key, "FILE"), .help = "The private key of this certificate",
      .completion = "file"},
-    {OPTION("tls-ca", STRING, tls_ca, "FILE"),
+    {OPTION("tls-ca", STRING, config.tls.ca, "FILE"),
      .help = "The certificate authority of the cluster: other nodes need a certificate that it has signed",
      .completion = "file"},
-    {OPTION("insecure", FLAG, insecure, NULL), .help = "Allow unencrypted traffic with other machines"},
-    {OPTION("enable-faults", FLAG, enable_faults, NULL),
+    {OPTION("insecure", FLAG, config.insecure, NULL),
+     .help = "Allow unencrypted traffic with other machines"},
+    {OPTION("enable-faults", FLAG, config.enable_faults, NULL),
      .help =
          "Allow PUT /faults to drop and delay what this node sends to other nodes, for lessons and tests"},
 
@@ -620,31 +588,31 @@ const struct hive_option cli_node_options[] = {
      .help = "The queens that form a new group. The node's own address may be included, so that all can use "
              "the same list",
      .completion = "queen-address"},
-    {OPTION("join", WORDS, join, "HOST:PORT"), .group = QUEENS,
+    {OPTION("join", WORDS, config.join, "HOST:PORT"), .group = QUEENS,
      .help = "Join the group of this queen, with an empty --data-dir; if several are given, they are tried "
              "in turn",
      .completion = "queen-address"},
-    {OPTION("standby", FLAG, standby, NULL), .group = QUEENS,
+    {OPTION("standby", FLAG, config.standby, NULL), .group = QUEENS,
      .help = "Wait until this queen is added to a group with 'hive members add'"},
-    {OPTION("restore", STRING, restore, "BACKUP"), .group = QUEENS,
+    {OPTION("restore", STRING, config.restore, "BACKUP"), .group = QUEENS,
      .help =
          "Start a new cluster from a folder of 'hive backup', or a file of 'hive snapshot save'; --data-dir "
          "must be empty. Later starts with the same backup continue with the data",
      .completion = "file"},
-    {OPTION("force-new-cluster", FLAG, force_new_cluster, NULL), .group = QUEENS,
+    {OPTION("force-new-cluster", FLAG, config.force_new_cluster, NULL), .group = QUEENS,
      .help = "If the majority of the group is permanently lost: start a new group of this queen alone, with "
              "all of the log in --data-dir. Others can then --join (see docs/majority-lost.md)"},
-    {OPTION("force", FLAG, force, NULL), .group = QUEENS,
+    {OPTION("force", FLAG, config.force, NULL), .group = QUEENS,
      .help = "With --force-new-cluster: do it even if a majority of the old members answers"},
-    {OPTION("election-timeout", RANGE_MS, election_timeout, "MIN-MAX"), .group = QUEENS,
+    {OPTION("election-timeout", RANGE_MS, config.election_timeout, "MIN-MAX"), .group = QUEENS,
      .help = "Time without a heartbeat after which a queen starts an election, chosen at random from this "
              "range (150-300ms)",
      .min = 10, .max = 600 * 1000},
-    {OPTION("heartbeat", MS, heartbeat_ms, "TIME"), .group = QUEENS,
+    {OPTION("heartbeat", MS, config.heartbeat_ms, "TIME"), .group = QUEENS,
      .help = "How often the leader sends heartbeats to the other queens (50ms)", .min = 1, .max = 600 * 1000},
-    {OPTION("drone-heartbeat", MS, drone_heartbeat_ms, "TIME"), .group = QUEENS,
+    {OPTION("drone-heartbeat", MS, config.drone_heartbeat_ms, "TIME"), .group = QUEENS,
      .help = "How often the leader sends heartbeats to the drones (1s)", .min = 10, .max = DAY_MS},
-    {OPTION("drone-suspect", MS, drone_suspect_ms, "TIME"), .group = QUEENS,
+    {OPTION("drone-suspect", MS, config.drone_suspect_ms, "TIME"), .group = QUEENS,
      .help = "A drone that has not answered for this long, or refuses connections, gets no new tasks (2s)",
      .min = 10, .max = DAY_MS},
     {OPTION("drone-lost", MS, drone_lost_ms, "TIME"), .group = QUEENS,
@@ -655,34 +623,34 @@ const struct hive_option cli_node_options[] = {
      .help = "How long the certificates are valid that this queen makes for nodes (2160h, which is 90 days). "
              "They are renewed after two thirds of this time",
      .min = 1000, .max = 3660 * (int64_t)DAY_MS},
-    {OPTION("request-timeout", MS, request_timeout_ms, "TIME"), .group = QUEENS,
+    {OPTION("request-timeout", MS, config.request_timeout_ms, "TIME"), .group = QUEENS,
      .help = "A write that takes longer is answered with \"unknown outcome\" (5s)", .min = 10, .max = DAY_MS},
 
-    {OPTION("snapshot-entries", INT, snapshot_entries, "N"), .group = QUEENS,
+    {OPTION("snapshot-entries", INT, config.snapshot_entries, "N"), .group = QUEENS,
      .help = "Take a snapshot and discard the log before it after this many entries (0, which is never)",
      .max = INT64_C(1) << 50},
-    {OPTION("snapshot-bytes", INT, snapshot_bytes, "SIZE"), .unit = "bytes", .group = QUEENS,
+    {OPTION("snapshot-bytes", INT, config.snapshot_bytes, "SIZE"), .unit = "bytes", .group = QUEENS,
      .help = "The same, after this many bytes of commands (67108864, which is 64 MiB; 0: never), or "
              "from 4 MiB on once writes have paused",
      .max = INT64_C(1) << 50},
-    {OPTION("snapshot-interval", MS, snapshot_interval_ms, "TIME"), .group = QUEENS,
+    {OPTION("snapshot-interval", MS, config.snapshot_interval_ms, "TIME"), .group = QUEENS,
      .help = "The same, after this time (10m). Under load, the log must have reached a quarter of the last "
              "snapshot's size, so that a few changes do not rewrite a large state; unless half of the data "
              "was deleted",
      .min = 1000, .max = 366 * (int64_t)DAY_MS},
-    {OPTION("max-store-bytes", INT, max_store_bytes, "SIZE"), .unit = "bytes", .group = QUEENS,
+    {OPTION("max-store-bytes", INT, config.max_store_bytes, "SIZE"), .unit = "bytes", .group = QUEENS,
      .help =
          "Limit for the total size of keys, values and projects, where each key counts at least 128 bytes: "
          "the leader refuses writes that exceed it, but those in flight can overshoot it (1073741824, "
          "which is 1 GiB; 0: no limit)",
      .max = INT64_C(1) << 50},
-    {OPTION("keep-files", MS, keep_files_ms, "TIME"), .group = QUEENS,
+    {OPTION("keep-files", MS, config.keep_files_ms, "TIME"), .group = QUEENS,
      .help = "How long the project of an ended task is kept, if there is room (30d)", .min = 1000,
      .max = 30 * (int64_t)DAY_MS},
-    {OPTION("state-machine", STRING, state_machine, "COMMAND"), .group = QUEENS,
+    {OPTION("state-machine", STRING, config.state_machine, "COMMAND"), .group = QUEENS,
      .help = "Run COMMAND beside this queen, and pass it the entries of 'hive append' (see "
              "docs/state-machine.md). Use it on all queens of a group, or on none"},
-    {OPTION("read-lease", FLAG, read_lease, NULL), .group = QUEENS,
+    {OPTION("read-lease", FLAG, config.read_lease, NULL), .group = QUEENS,
      .help = "Let the leader answer reads from a lease, without contacting the others. This relies on the "
              "clocks staying within --clock-drift. Use it on all queens of a group, or on none: to change "
              "that, stop all of them"},
@@ -690,7 +658,7 @@ const struct hive_option cli_node_options[] = {
      .help = "Maximum difference in speed between the clocks of two queens in percent, for --read-lease (10)",
      .max = 90},
 
-    {OPTION("name", STRING, name, "NAME"), .group = DRONES,
+    {OPTION("name", STRING, config.name, "NAME"), .group = DRONES,
      .help = "The drone's name (default: made from its first address)"},
     {OPTION("hollow", INT, hollow, "N"), .group = DRONES,
      .help = "Play N drones in this one process, to test a large cluster: they take all tasks and run none. "
@@ -701,10 +669,10 @@ const struct hive_option cli_node_options[] = {
     {OPTION("allow", LIST, allow, "exec,container"), .group = DRONES,
      .help = "Let everybody who has the cluster's token run programs on this drone, as its user, or "
              "containers (see 'hive run')"},
-    {OPTION("engine", STRING, engine, "COMMAND"), .group = DRONES,
+    {OPTION("engine", STRING, config.engine, "COMMAND"), .group = DRONES,
      .help = "The container engine, as a name or an absolute path, with its global options (default: podman "
              "or docker, whichever works)"},
-    {OPTION("engine-args", STRING, engine_args, "ARGS"), .group = DRONES,
+    {OPTION("engine-args", STRING, config.engine_args, "ARGS"), .group = DRONES,
      .help =
          "More options for 'run' of the container engine: --engine-args='--security-opt no-new-privileges'"},
     {OPTION("cpus", INT, cpus, "N"), .group = DRONES,
@@ -718,17 +686,17 @@ const struct hive_option cli_node_options[] = {
     {OPTION("on-exit", CHOICE, on_exit, NULL), .group = DRONES, .choices = on_exit_names,
      .help = "What happens to running programs if the drone is stopped: 'keep' lets them run on for a "
              "minute, so that the drone can be restarted (kill)"},
-    {OPTION("max-grace", MS, max_grace_ms, "TIME"), .group = DRONES,
+    {OPTION("max-grace", MS, config.max_grace_ms, "TIME"), .group = DRONES,
      .help = "How long programs have to end when the drone is stopped, if their grace period ('hive run "
              "--grace') is longer (no limit)",
      .max = DAY_MS},
-    {OPTION("task-ports", STRING, task_ports, "FIRST-LAST"), .group = DRONES,
+    {OPTION("task-ports", STRING, config.task_ports, "FIRST-LAST"), .group = DRONES,
      .help =
          "The ports that the drone gives to programs, which a firewall must allow (" PORTS_DEFAULT_RANGE ")"},
-    {OPTION("register-interval", MS, register_ms, "TIME"), .group = DRONES,
+    {OPTION("register-interval", MS, config.register_ms, "TIME"), .group = DRONES,
      .help = "How often the drone renews its registration (1s)", .min = 10, .max = DAY_MS},
 
-    {OPTION("log-file", STRING, log_file, "FILE"), .group = LOG,
+    {OPTION("log-file", STRING, config.log_file, "FILE"), .group = LOG,
      .help = "Append the log and all other output to FILE; SIGHUP reopens it, for log rotation",
      .completion = "file"},
     {OPTION("log-level", CHOICE, log_level, NULL), .group = LOG, .choices = hive_log_level_names,

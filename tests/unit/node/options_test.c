@@ -55,7 +55,8 @@ static int configure(const char *line)
     assert_non_null(freopen(path, "w", stderr));
     int result = hive_options_parse(&command, count, words, &node, NULL, &error);
     if (!result)
-        result = cli_node_configure(&node, &config, &error);
+        result = cli_node_configure(&node, &error);
+    config = node.config;
     fflush(stderr);
     dup2(terminal, STDERR_FILENO);
     close(terminal);
