@@ -47,8 +47,8 @@ static int adopt(const struct adoption *adoption, const char *name, int64_t end_
     struct task_status status;
     if (!task_directory_parse(name, id, &attempt))
         return 0;
-    char *directory = task_directory_path(adoption->directory, id, attempt),
-         *cluster = task_directory_read(directory, TASK_CLUSTER_FILE);
+    char *directory = task_directory_path(adoption->directory, id, attempt);
+    char *cluster = task_directory_read(directory, TASK_CLUSTER_FILE);
     int result = find_status(directory, end_ms, &status), end = -1;
     if (!result && status.state == FSM_TASK_RUNNING &&
         (end = kernel_watch_process(status.supervisor.pid)) < 0)
@@ -57,20 +57,17 @@ static int adopt(const struct adoption *adoption, const char *name, int64_t end_
     int loaded = task_terms_read(directory, &terms);
     if (!result && hive_error_is_shortage(loaded))
         result = loaded;
-    if (result) {
-        if (end >= 0)
-            close(end);
-        free(cluster);
-        free(directory);
-        return result;
+    if (!result) {
+        struct task *task =
+            task_runner_adopt(adoption->task_runner, adoption->driver, id, attempt, cluster, status.state);
+        task_set_terms(task, &terms);
+        programs_adopt(adoption->programs, task, directory, &status, end);
+    } else if (end >= 0) {
+        close(end);
     }
-    struct task *task =
-        task_runner_adopt(adoption->task_runner, adoption->driver, id, attempt, cluster, status.state);
     free(cluster);
-    task_set_terms(task, &terms);
-    programs_adopt(adoption->programs, task, directory, &status, end);
     free(directory);
-    return 0;
+    return result;
 }
 
 static int is_task(const struct dirent *entry)

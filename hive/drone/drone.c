@@ -3,13 +3,14 @@
 
 #include <errno.h>
 
+#include "base/json.h"
 #include "drone/copies.h"
 #include "drone/exec.h"
 #include "drone/hollow.h"
+#include "drone/programs.h"
 #include "drone/registration.h"
 #include "drone/transfers.h"
 #include "hive/encoding.h"
-#include "hive/json.h"
 #include "hive/limits.h"
 #include "hive/log.h"
 #include "hive/memory.h"
@@ -23,22 +24,11 @@
 #define HOLLOW_THREADS 64
 
 struct drone {
+    struct drone_config config;
     char name[HIVE_NAME_BYTES];
-    int capacity;
     struct registration *registration;
     struct task_runner *task_runner;
-    char *key; /* or NULL */
-    struct faults *faults;
-    char *program_directory; /* NULL: it runs no programs */
-    bool allow_exec, allow_container;
-    char *engine, *run_arguments;
-    bool keep_programs;
-    int64_t max_grace_ms;
-    const char *task_ports;
     bool is_stopping;
-    int cpus;
-    int64_t memory_mb;
-    char labels[HIVE_LABELS_BYTES];
     struct exec *exec;           /* NULL: it runs no programs, or was not started */
     struct hollow *hollow;       /* or NULL */
     struct transfers *transfers; /* NULL without `exec` */
@@ -49,7 +39,7 @@ struct drone {
 static void give_up_programs(void *context, int64_t refused_ms, int64_t lost_ms)
 {
     struct drone *drone = context;
-    if (exec_give_up_programs(drone->exec, refused_ms, lost_ms))
+    if (drone->exec && programs_give_up(exec_programs(drone->exec), refused_ms, lost_ms))
         hive_log_warning(
             "the programs of this drone are stopped: the queens refuse it, and may have given them "
             "to others");
@@ -78,20 +68,7 @@ struct drone *drone_create(const struct drone_config *config)
 {
     struct drone *drone = hive_calloc(1, sizeof *drone);
     snprintf(drone->name, sizeof drone->name, "%s", config->name);
-    drone->capacity = config->capacity;
-    drone->key = hive_strdup(config->key);
-    drone->faults = config->faults;
-    drone->program_directory = hive_strdup(config->program_directory);
-    drone->keep_programs = config->keep_programs;
-    drone->max_grace_ms = config->max_grace_ms;
-    drone->task_ports = config->task_ports;
-    drone->allow_exec = config->allow_exec;
-    drone->allow_container = config->allow_container;
-    drone->engine = hive_strdup(config->engine);
-    drone->run_arguments = hive_strdup(config->run_arguments);
-    drone->cpus = config->cpus;
-    drone->memory_mb = config->memory_mb;
-    snprintf(drone->labels, sizeof drone->labels, "%s", config->labels ? config->labels : "");
+    drone->config = *config;
     drone->task_runner =
         task_runner_create(config->capacity, config->hollow ? HOLLOW_OUTCOMES : HIVE_DRONE_OUTCOMES);
     drone->hollow = config->hollow ? hollow_create(config->hollow) : NULL;
@@ -120,25 +97,12 @@ struct drone *drone_create(const struct drone_config *config)
 int drone_start(struct drone *drone, struct hive_error *error)
 {
     int code = 0;
-    if (drone->program_directory)
-        code = exec_start(&(struct exec_config){.directory = drone->program_directory,
-                                                .task_runner = drone->task_runner,
-                                                .registration = drone->registration,
-                                                .key = drone->key,
-                                                .faults = drone->faults,
-                                                .capacity = drone->capacity,
-                                                .allow_exec = drone->allow_exec,
-                                                .allow_container = drone->allow_container,
-                                                .engine = drone->engine,
-                                                .run_arguments = drone->run_arguments,
-                                                .keep = drone->keep_programs,
-                                                .max_grace_ms = drone->max_grace_ms,
-                                                .task_ports = drone->task_ports},
-                          &drone->exec, error);
-    if (!code && drone->exec)
-        drone->published = published_create(drone->program_directory);
-    if (!code && drone->exec)
+    if (drone->config.program_directory)
+        code = exec_start(&drone->config, drone->task_runner, drone->registration, &drone->exec, error);
+    if (drone->exec) {
+        drone->published = published_create(drone->config.program_directory);
         drone->transfers = transfers_create(exec_data(drone->exec), drone->task_runner);
+    }
     if (!code)
         code = task_runner_start(drone->task_runner, error);
     return code ? code : registration_start(drone->registration, error);
@@ -164,14 +128,14 @@ bool drone_end_programs(struct drone *drone)
     if (!drone->is_stopping)
         task_runner_stop(drone->task_runner);
     drone->is_stopping = true;
-    bool can_report = drone->exec && !drone->keep_programs && drone_is_ready(drone);
+    bool can_report = drone->exec && !drone->config.keep_programs && drone_is_ready(drone);
     copies_close(drone_copies(drone));
     return exec_end_programs(drone->exec) || (can_report && task_runner_has_news(drone->task_runner));
 }
 
 void drone_leave(struct drone *drone)
 {
-    registration_leave(drone->registration, !drone->keep_programs && !drone_end_programs(drone));
+    registration_leave(drone->registration, !drone->config.keep_programs && !drone_end_programs(drone));
 }
 
 void drone_stop(struct drone *drone)
@@ -196,10 +160,6 @@ void drone_destroy(struct drone *drone)
     registration_destroy(drone->registration);
     hollow_destroy(drone->hollow);
     task_runner_destroy(drone->task_runner);
-    free(drone->program_directory);
-    free(drone->engine);
-    free(drone->key);
-    free(drone->run_arguments);
     free(drone);
 }
 
@@ -228,7 +188,7 @@ size_t drone_warnings(struct drone *drone, struct hive_warning warnings[DRONE_WA
     bool is_stalled = task_runner_is_stalled(drone->task_runner);
     if (drone->exec) {
         exec_problems(drone->exec, &problems);
-        exec_find_stuck(drone->exec, &stuck);
+        programs_find_stuck(exec_programs(drone->exec), &stuck);
     }
     if (drone->published)
         published_problem(drone->published, &ports);
@@ -256,35 +216,31 @@ size_t drone_warnings(struct drone *drone, struct hive_warning warnings[DRONE_WA
 void drone_usage(struct drone *drone, struct hive_usage *usage)
 {
     if (drone->exec)
-        exec_usage(drone->exec, usage);
+        programs_usage(exec_programs(drone->exec), usage);
 }
 
 void drone_health_json(struct drone *drone, struct hive_buffer *json)
 {
     bool can_begin = !drone->is_stopping && !task_runner_is_stalled(drone->task_runner);
     char queen[HIVE_ADDRESS_BYTES];
-    hive_buffer_append_text(json, ",\"queen\":");
-    if (registration_queen(drone->registration, queen))
-        hive_json_append_string(json, queen, strlen(queen));
-    else
-        hive_buffer_append_text(json, "null");
+    registration_queen(drone->registration, queen);
+    json_append_text_or_null(json, "queen", queen);
     registration_append(drone->registration, json);
-    hive_buffer_format(json, ",\"capacity\":%d,\"allow\":{\"exec\":%s", drone->capacity,
-                       drone->hollow || (drone->exec && drone->allow_exec && can_begin) ? "true" : "false");
+    hive_buffer_format(json, ",\"capacity\":%d,\"allow\":{\"exec\":%s", drone->config.capacity,
+                       drone->hollow || (drone->exec && drone->config.allow_exec && can_begin) ? "true"
+                                                                                               : "false");
     if (drone->hollow)
         hive_buffer_append_text(json, ",\"container\":true");
-    if (drone->exec && drone->allow_container) {
+    if (drone->exec && drone->config.allow_container) {
         struct machine_problems problems;
         exec_problems(drone->exec, &problems);
-        const char *problem = problems.engine.message;
         bool has_engine = exec_driver(drone->exec, &driver_container);
-        hive_buffer_format(
-            json, ",\"container\":%s,\"container_problem\":", has_engine && can_begin ? "true" : "false");
-        hive_json_append_string(json, problem, strlen(problem));
+        hive_buffer_format(json, ",\"container\":%s", has_engine && can_begin ? "true" : "false");
+        json_append_text(json, "container_problem", problems.engine.message);
     }
-    if (drone->program_directory || drone->hollow)
-        hive_buffer_format(json, ",\"cpus\":%d,\"memory_mb\":%lld,\"labels\":\"%s\"", drone->cpus,
-                           (long long)drone->memory_mb, drone->labels);
+    if (drone->config.program_directory || drone->hollow)
+        hive_buffer_format(json, ",\"cpus\":%d,\"memory_mb\":%lld,\"labels\":\"%s\"", drone->config.cpus,
+                           (long long)drone->config.memory_mb, drone->config.labels);
     const char *store = drone->exec ? exec_data(drone->exec)->id : drone->hollow_store;
     if (drone->exec || drone->hollow)
         hive_buffer_format(json, ",\"protocol\":%d", DRONE_PROTOCOL);
@@ -420,9 +376,13 @@ char *drone_task_directory(struct drone *drone, const char *cluster, const char 
     if (!drone->exec || !hive_is_name(id))
         return NULL;
     /* The drone may not have received the task yet, and have one with the same id from an earlier cluster. */
-    char *owner = exec_read_cluster(drone->exec, id, attempt);
+    char *directory = exec_task_directory(drone->exec, id, attempt);
+    char *owner = task_directory_read(directory, TASK_CLUSTER_FILE);
     bool is_other = *cluster ? *owner && strcmp(owner, cluster) != 0
                              : registration_is_other_cluster(drone->registration, owner);
     free(owner);
-    return is_other ? NULL : exec_task_directory(drone->exec, id, attempt);
+    if (!is_other)
+        return directory;
+    free(directory);
+    return NULL;
 }

@@ -37,17 +37,19 @@ struct drone_config {
     int64_t register_ms;
     /* Where tasks that run programs are kept; NULL: the drone runs none. */
     const char *program_directory;
-    /* What it runs: see exec.h. */
+    /* Which kinds it runs: programs by themselves, and in containers. */
     bool allow_exec, allow_container;
+    /* For containers: see container.h. Or NULL. */
     const char *engine, *run_arguments;
     /* What programs can reserve on this drone, and its labels: "NAME=VALUE,NAME=VALUE…". */
     int cpus;
     int64_t memory_mb;
     const char *labels;
-    /* Programs continue when the drone stops; see exec.h. */
+    /* Programs continue when the drone stops, for as long as their terms allow. */
     bool keep_programs;
+    /* The longest grace period of programs when the drone stops. */
     int64_t max_grace_ms;
-    /* See exec.h. */
+    /* As for ports_parse_range. NULL: the default. */
     const char *task_ports;
     /* NULL: this is a real drone. Otherwise it only simulates its tasks, on this loop (hollow.h). */
     uv_loop_t *hollow;
@@ -55,7 +57,8 @@ struct drone_config {
     struct faults *faults;
 };
 
-/* Copies what it needs of `config`. Nothing runs yet. */
+/* Creates a drone, in which nothing runs yet. `labels` must outlive the drone, and if it has a
+ * `program_directory`, so must that, `key`, `engine`, `run_arguments` and `task_ports`. */
 struct drone *drone_create(const struct drone_config *config);
 
 /* Call it when the node answers HTTP requests: a queen may send a task at once. 0 or a negative errno. */

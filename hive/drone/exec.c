@@ -12,6 +12,7 @@
 #include "drone/archive.h"
 #include "drone/container.h"
 #include "drone/drivers.h"
+#include "drone/drone.h"
 #include "drone/fetcher.h"
 #include "drone/programs.h"
 #include "hive/clock.h"
@@ -31,16 +32,13 @@
 
 struct exec {
     struct driver exec, container;
-    bool allow_exec;
+    const struct drone_config *config;
     struct machine *machine;
-    char *run_arguments;
     char *groups; /* control group for those of the tasks; NULL: there are none, because of the problem */
     struct hive_error group_problem;
     struct hive_error start_problem; /* why the last program could not be started; empty: it was */
     char *directory;                 /* of the tasks */
-    bool keep, is_stopping;
-    int64_t max_grace_ms;
-    const char *task_ports;
+    bool is_stopping;
     int64_t end_again_ms; /* monotonic: when to tell the programs to end again; 0: they were not told yet */
     int drone_lock;       /* no two drones use the same directory */
     struct archive *archive;
@@ -96,8 +94,8 @@ static int write_files(struct exec *exec, const struct task *task, const char *d
     if (data)
         result = task_directory_write(directory, TASK_DATA_FILE, data, strlen(data));
     if (!result)
-        result = is_container ? container_write(spec, machine_engine(exec->machine), exec->run_arguments,
-                                                data, directory)
+        result = is_container ? container_write(spec, machine_engine(exec->machine),
+                                                exec->config->run_arguments, data, directory)
                               : write_spec(exec, spec, directory);
     free(data);
     return result;
@@ -181,9 +179,9 @@ static int write_drone_file(const struct exec *exec, struct hive_error *error)
 {
     char text[96];
     struct hive_process self = hive_process_of(getpid());
-    int used =
-        snprintf(text, sizeof text, "%d %llu %lld %.16s", (int)self.pid, (unsigned long long)self.started_at,
-                 (long long)exec->max_grace_ms, exec->task_ports ? exec->task_ports : "");
+    int used = snprintf(text, sizeof text, "%d %llu %lld %.16s", (int)self.pid,
+                        (unsigned long long)self.started_at, (long long)exec->config->max_grace_ms,
+                        exec->config->task_ports ? exec->config->task_ports : "");
     memset(text + used, ' ', sizeof text - (size_t)used);
     text[sizeof text - 1] = '\n';
     int result = task_directory_write(exec->directory, SUPERVISOR_DRONE_FILE, text, sizeof text);
@@ -212,7 +210,8 @@ static int prepare(struct exec *exec, struct hive_error *error)
     return result;
 }
 
-int exec_start(const struct exec_config *config, struct exec **started, struct hive_error *error)
+int exec_start(const struct drone_config *config, struct task_runner *task_runner,
+               struct registration *registration, struct exec **started, struct hive_error *error)
 {
     struct exec *exec = hive_calloc(1, sizeof *exec);
     exec->exec = driver_exec;
@@ -222,28 +221,24 @@ int exec_start(const struct exec_config *config, struct exec **started, struct h
     exec->container = exec->exec;
     exec->container.name = driver_container.name;
     exec->container.check = driver_container.check;
-    exec->allow_exec = config->allow_exec;
-    exec->run_arguments = hive_strdup(config->run_arguments);
+    exec->config = config;
     if (config->allow_exec)
         exec->groups = cgroup_find_parent(&exec->group_problem);
-    exec->directory = hive_format("%s/tasks", config->directory);
-    exec->keep = config->keep;
-    exec->max_grace_ms = config->max_grace_ms;
-    exec->task_ports = config->task_ports;
+    exec->directory = hive_format("%s/tasks", config->program_directory);
     exec->drone_lock = -1;
     int result = prepare(exec, error);
     exec->archive = archive_create(exec->directory, config->capacity);
-    exec->restarts = restarts_create(config->task_runner, config->registration, exec->archive);
+    exec->restarts = restarts_create(task_runner, registration, exec->archive);
     struct hive_error problem;
-    if (!result &&
-        data_store_open(&exec->data, config->directory, &problem)) /* a full disk must not prevent a start */
+    /* A full disk must not prevent a start. */
+    if (!result && data_store_open(&exec->data, config->program_directory, &problem))
         hive_log_error("this drone runs no services with data", LOG_S("reason", problem.message));
     exec->copies = exec->data.directory ? copies_start(&exec->data) : NULL;
     pthread_mutex_init(&exec->start_lock, NULL);
-    exec->fetcher = fetcher_create(&(struct fetcher_config){exec->directory, config->registration,
-                                                            config->key, config->faults, start_now});
+    exec->fetcher = fetcher_create(
+        &(struct fetcher_config){exec->directory, registration, config->key, config->faults, start_now});
     exec->programs = programs_create(exec->archive, exec->restarts, exec->copies);
-    struct adoption adoption = {exec->directory, config->task_runner, &exec->exec, exec->programs};
+    struct adoption adoption = {exec->directory, task_runner, &exec->exec, exec->programs};
     if (!result)
         result =
             machine_start(exec->directory, config->allow_container, config->engine, &exec->machine, error);
@@ -261,21 +256,11 @@ int exec_start(const struct exec_config *config, struct exec **started, struct h
     return 0;
 }
 
-bool exec_give_up_programs(struct exec *exec, int64_t refused_ms, int64_t lost_ms)
-{
-    return exec && programs_give_up(exec->programs, refused_ms, lost_ms);
-}
-
-void exec_usage(struct exec *exec, struct hive_usage *usage)
-{
-    programs_usage(exec->programs, usage);
-}
-
 bool exec_end_programs(struct exec *exec)
 {
     if (exec)
         fetcher_stop(exec->fetcher);
-    if (!exec || exec->keep)
+    if (!exec || exec->config->keep_programs)
         return false;
     if (hive_clock_monotonic_ms() >= exec->end_again_ms) {
         programs_signal(exec->programs, NULL, 0, SIGUSR2);
@@ -290,7 +275,7 @@ void exec_stop(struct exec *exec)
         return;
     exec_end_programs(exec);
     exec->is_stopping = true;
-    programs_stop(exec->programs, exec->keep ? 0 : STOP_MS);
+    programs_stop(exec->programs, exec->config->keep_programs ? 0 : STOP_MS);
 }
 
 void exec_destroy(struct exec *exec)
@@ -310,7 +295,6 @@ void exec_destroy(struct exec *exec)
         close(exec->drone_lock);
     free(exec->directory);
     free(exec->groups);
-    free(exec->run_arguments);
     free(exec);
 }
 
@@ -318,7 +302,7 @@ const struct driver *exec_driver(const struct exec *exec, const struct driver *d
 {
     if (driver == &driver_container)
         return machine_engine(exec->machine) ? &exec->container : NULL;
-    return exec->allow_exec ? &exec->exec : NULL;
+    return exec->config->allow_exec ? &exec->exec : NULL;
 }
 
 const struct data_store *exec_data(const struct exec *exec)
@@ -336,22 +320,14 @@ struct copies *exec_copies(const struct exec *exec)
     return exec->copies;
 }
 
-void exec_find_stuck(struct exec *exec, struct hive_error *problem)
+struct programs *exec_programs(const struct exec *exec)
 {
-    programs_find_stuck(exec->programs, problem);
+    return exec->programs;
 }
 
 void exec_problems(const struct exec *exec, struct machine_problems *problems)
 {
     machine_problems(exec->machine, problems);
-}
-
-char *exec_read_cluster(struct exec *exec, const char *id, uint32_t attempt)
-{
-    char *directory = task_directory_path(exec->directory, id, attempt),
-         *cluster = task_directory_read(directory, TASK_CLUSTER_FILE);
-    free(directory);
-    return cluster;
 }
 
 enum fsm_task_state exec_read_end(struct exec *exec, const char *id, uint32_t attempt)

@@ -18,7 +18,7 @@
 #define SPARE_FILES 100
 
 struct machine {
-    char *directory, *wanted_engine;
+    const char *directory, *wanted_engine;
     bool needs_engine;
     pthread_t thread;
     bool has_thread;
@@ -72,8 +72,8 @@ int machine_start(const char *directory, bool needs_engine, const char *engine, 
                   struct hive_error *error)
 {
     struct machine *machine = hive_calloc(1, sizeof *machine);
-    machine->directory = hive_strdup(directory);
-    machine->wanted_engine = hive_strdup(engine);
+    machine->directory = directory;
+    machine->wanted_engine = engine;
     machine->needs_engine = needs_engine;
     machine->end = eventfd(0, EFD_CLOEXEC);
     pthread_mutex_init(&machine->lock, NULL);
@@ -94,8 +94,6 @@ void machine_destroy(struct machine *machine)
         pthread_join(machine->thread, NULL);
     close(machine->end);
     pthread_mutex_destroy(&machine->lock);
-    free(machine->directory);
-    free(machine->wanted_engine);
     free(machine->engine);
     free(machine);
 }

@@ -13,7 +13,8 @@
 struct machine;
 
 /* `directory` is that of the tasks. `engine` is the user's choice (container.h), or NULL. Without
- * `needs_engine`, there is none. 0 or a negative errno; in both cases, the caller destroys `*machine`. */
+ * `needs_engine`, there is none. Both strings must outlive the machine. Returns 0 or a negative errno; in
+ * both cases, the caller destroys `*machine`. */
 int machine_start(const char *directory, bool needs_engine, const char *engine, struct machine **machine,
                   struct hive_error *error);
 /* NULL is allowed. */

@@ -214,16 +214,12 @@ static struct hive_process find_monitor(const char *directory)
     return hive_process_of((pid_t)pid);
 }
 
-static bool is_container(const char *directory)
-{
-    return file_exists_in(directory, SUPERVISOR_REMOVAL_FILE);
-}
-
 void measure_program(struct measurement *measurement, struct hive_process supervisor, const char *directory)
 {
-    if (!measurement->parent.started_at || !hive_process_is_alive(measurement->parent))
-        *measurement =
-            (struct measurement){.parent = is_container(directory) ? find_monitor(directory) : supervisor};
+    if (!measurement->parent.started_at || !hive_process_is_alive(measurement->parent)) {
+        bool is_container = file_exists_in(directory, SUPERVISOR_REMOVAL_FILE);
+        *measurement = (struct measurement){.parent = is_container ? find_monitor(directory) : supervisor};
+    }
     if (!measurement->parent.started_at)
         return;
     double amount = 100 * measure_below(measurement);

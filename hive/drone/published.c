@@ -386,10 +386,8 @@ void published_destroy(struct published *published)
 
 static void append_words(struct hive_buffer *json, const char *name, const struct hive_buffer *words)
 {
-    if (!words->size)
-        return;
-    hive_buffer_format(json, ",\"%s\":", name);
-    hive_json_append_string(json, words->data, words->size);
+    if (words->size)
+        json_append_text(json, name, words->data);
 }
 
 void published_append(struct published *published, struct hive_buffer *json)

@@ -107,21 +107,16 @@ static int compare(const struct task *a, const struct task *b)
 /* libbsd's RB_GENERATE_STATIC uses an `__unused` that Linux does not have. */
 RB_GENERATE_INTERNAL(task_tree, task, by_id, compare, __attribute__((unused)) static)
 
-static void task_destroy(struct task *task)
+/* Removes a task from the table, and frees it. The caller takes care of the task's list. */
+static void forget(struct task_runner *task_runner, struct task *task)
 {
+    RB_REMOVE(task_tree, &task_runner->by_id, task);
     assert(STAILQ_EMPTY(&task->waiters));
     cJSON_Delete(task->spec);
     free(task->queen);
     free(task->cluster);
     free(task->detail);
     free(task);
-}
-
-/* Frees a task that was removed from its list. */
-static void forget(struct task_runner *task_runner, struct task *task)
-{
-    RB_REMOVE(task_tree, &task_runner->by_id, task);
-    task_destroy(task);
 }
 
 /* Replies to all of `waiters` and frees them. Call without the lock. */
@@ -162,10 +157,8 @@ void task_runner_destroy(struct task_runner *task_runner)
         return;
     task_runner_stop(task_runner);
     struct task *task, *next;
-    RB_FOREACH_SAFE(task, task_tree, &task_runner->by_id, next) {
-        RB_REMOVE(task_tree, &task_runner->by_id, task);
-        task_destroy(task);
-    }
+    RB_FOREACH_SAFE(task, task_tree, &task_runner->by_id, next)
+        forget(task_runner, task);
     pthread_cond_destroy(&task_runner->wake);
     pthread_mutex_destroy(&task_runner->lock);
     free(task_runner);
