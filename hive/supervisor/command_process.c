@@ -2,6 +2,7 @@
  * is the engine's client, with the verb "exec". */
 #include "supervisor/command_process.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -13,6 +14,7 @@
 #include "base/spawn.h"
 #include "base/terminal_modes.h"
 #include "hive/memory.h"
+#include "options/words.h"
 #include "supervisor/engine.h"
 #include "supervisor/supervisor.h"
 
@@ -37,19 +39,9 @@ static int open_streams(struct command_process *process, int streams[STREAMS])
     return 0;
 }
 
-static void add_word(char ***argv, const char *word)
-{
-    size_t count = 0;
-    while ((*argv)[count])
-        count++;
-    *argv = hive_realloc(*argv, count + 2, sizeof **argv);
-    (*argv)[count] = hive_strdup(word);
-    (*argv)[count + 1] = NULL;
-}
-
 /* Appends to `argv` the words of the engine's command that runs a program in the task's container. Returns 0
  * or a negative errno. */
-static int add_engine(char ***argv, const struct command_process *process)
+static int add_engine(struct words *argv, const struct command_process *process)
 {
     cJSON *document;
     struct exec_spec entry;
@@ -58,21 +50,18 @@ static int add_engine(char ***argv, const struct command_process *process)
         return result;
     char **word = entry.argv;
     while (word[1])
-        add_word(argv, *word++);
-    add_word(argv, "--env");
-    add_word(argv, process->mark);
-    if (process->has_terminal) {
-        add_word(argv, "--tty");
-        add_word(argv, "--env=TERM");
-    }
-    add_word(argv, *word);
+        words_copy(argv, *word++);
+    words_copy(argv, "--env", process->mark);
+    if (process->has_terminal)
+        words_copy(argv, "--tty", "--env=TERM");
+    words_copy(argv, *word);
     return 0;
 }
 
 static _Noreturn void become(const struct command_process *process, const struct launch *launch,
                              const cJSON *request, const int streams[STREAMS])
 {
-    char **argv = hive_calloc(1, sizeof *argv);
+    struct words argv = {0};
     const cJSON *word, *words = hive_json_find(request, "argv");
     int errors = streams[process->has_terminal ? STDOUT_FILENO : STDERR_FILENO];
     if (launch->is_container && add_engine(&argv, process)) {
@@ -83,20 +72,21 @@ static _Noreturn void become(const struct command_process *process, const struct
         const char *text = word->valuestring;
         if (launch->is_container && *launch->data) /* else it would become the path on the drone */
             text = exec_spec_expand(text, EXEC_SPEC_DATA, ENGINE_DATA_MOUNT);
-        add_word(&argv, text);
+        words_copy(&argv, text);
     }
+    assert(argv.items); /* the drone refuses an empty "argv" */
     if (process->has_terminal) {
         setsid();
         ioctl(streams[STDIN_FILENO], TIOCSCTTY, 0);
         setenv("TERM", hive_json_find(request, "terminal")->valuestring, 1);
     }
-    enum start_step step = launch_become_guest(launch, argv, streams);
+    enum start_step step = launch_become_guest(launch, argv.items, streams);
     int code = errno;
     char hint[LAUNCH_HINT_BYTES] = "";
     if (step == STEP_INTERPRETER)
-        launch_explain_interpreter(argv[0], hint);
+        launch_explain_interpreter(argv.items[0], hint);
     dprintf(errors, "hive: cannot %s %s: %s%s\n", step == STEP_CWD ? "enter the directory for" : "run",
-            argv[0], strerror(code), hint);
+            argv.items[0], strerror(code), hint);
     _exit(code == ENOENT ? SPAWN_NOT_FOUND : SPAWN_CANNOT_RUN);
 }
 

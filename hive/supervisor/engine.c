@@ -11,6 +11,7 @@
 #include "description/exec_spec.h"
 #include "hive/file.h"
 #include "hive/memory.h"
+#include "options/words.h"
 #include "supervisor/ports.h"
 #include "supervisor/supervisor.h"
 #include "supervisor/task_directory.h"
@@ -28,29 +29,24 @@ bool engine_has_container(const char *directory)
  * the command's exit status as a line, or -1. */
 static int begin_command(const char *directory, const char *name)
 {
-    /* The shell in the background has the pipe until the command has ended. */
-    char *const shell[] = {(char[]){"sh"}, (char[]){"-c"}, (char[]){"(\"$0\" \"$@\" >/dev/null; echo $?) &"}};
-    const size_t first = sizeof shell / sizeof *shell;
     cJSON *document;
     struct exec_spec spec;
     posix_spawn_file_actions_t files;
     pid_t pid;
     int done[2] = {-1, -1};
     if (exec_spec_load(directory, name, &document, &spec) == 0 && pipe2(done, O_CLOEXEC) == 0) {
-        size_t count = 0;
-        while (spec.argv[count])
-            count++;
-        char **argv = hive_calloc(first + count + 1, sizeof *argv);
-        memcpy(argv, shell, sizeof shell);
-        memcpy(argv + first, spec.argv, count * sizeof *argv);
+        struct words argv = {0};
+        /* The shell in the background has the pipe until the command has ended. */
+        words_copy(&argv, "sh", "-c", "(\"$0\" \"$@\" >/dev/null; echo $?) &");
+        words_copy_all(&argv, (const char *const *)spec.argv);
         posix_spawn_file_actions_init(&files);
         posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
         posix_spawn_file_actions_adddup2(&files, done[1], STDOUT_FILENO);
         posix_spawn_file_actions_addopen(&files, STDERR_FILENO, "/dev/null", O_WRONLY, 0);
-        if (posix_spawnp(&pid, argv[0], &files, NULL, argv, environ) == 0)
+        if (posix_spawnp(&pid, argv.items[0], &files, NULL, argv.items, environ) == 0)
             waitpid(pid, NULL, 0);
         posix_spawn_file_actions_destroy(&files);
-        free(argv);
+        words_free(argv.items);
         close(done[1]);
     }
     exec_spec_finish(&spec);

@@ -316,8 +316,7 @@ pid_t launch_program(const struct launch *launch, const int streams[3], struct t
         else /* the same codes as in a shell */
             launch_fail(status, failed.code == ENOENT ? 127 : 126, "run", spec->argv[0], failed.code,
                         failed.code == ENOENT && !*failed.hint ? explain_missing(spec) : failed.hint);
-        close(failure[0]);
-        return 0;
+        program = 0;
     }
     close(failure[0]);
     return program;

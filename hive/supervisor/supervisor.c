@@ -17,6 +17,7 @@
 #include <limits.h>
 #include <poll.h>
 #include <signal.h>
+#include <sys/param.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/stat.h>
@@ -311,7 +312,7 @@ static void check_drone(struct supervisor *supervisor, int64_t now_ms)
 static void take_signal(struct supervisor *supervisor)
 {
     struct signalfd_siginfo info;
-    int64_t grace_ms = supervisor->spec.grace_ms, max_grace_ms;
+    int64_t grace_ms = supervisor->spec.grace_ms;
     if (read(supervisor->signals, &info, sizeof info) != sizeof info)
         return;
     if (info.ssi_signo == SIGTERM)
@@ -322,8 +323,8 @@ static void take_signal(struct supervisor *supervisor)
         return;
     reap(supervisor); /* SIGCHLD is read later, and a program that has ended must keep its result */
     supervisor->is_drone_stopping = true;
-    max_grace_ms = read_drone(supervisor).max_grace_ms;
-    stop_task(supervisor, REASON_DRONE_STOPPED, grace_ms < max_grace_ms ? grace_ms : max_grace_ms);
+    int64_t max_grace_ms = read_drone(supervisor).max_grace_ms;
+    stop_task(supervisor, REASON_DRONE_STOPPED, MIN(grace_ms, max_grace_ms));
 }
 
 /* Neither its grace period nor the removal of its files must count as time for which the program has stayed
@@ -400,8 +401,7 @@ static void supervise(struct supervisor *supervisor)
         else if (now_ms >= supervisor->check.due_ms)
             take_verdict(supervisor, check_run(&supervisor->check, now_ms));
         int64_t health_ms = report_health(supervisor, now_ms);
-        if (health_ms < due_ms)
-            due_ms = health_ms;
+        due_ms = MIN(due_ms, health_ms);
         report_ending(supervisor);
         stop_spared(supervisor);
         if (now_ms >= supervisor->kill_ms) {
@@ -410,18 +410,14 @@ static void supervise(struct supervisor *supervisor)
             supervisor->kill_ms = now_ms + supervisor->kill_pause_ms;
             supervisor->kill_pause_ms *= supervisor->kill_pause_ms < CHECK_MS ? 2 : 1;
         }
-        if (supervisor->stop_ms < due_ms)
-            due_ms = supervisor->stop_ms;
-        if (supervisor->kill_ms < due_ms)
-            due_ms = supervisor->kill_ms;
-        if (supervisor->check.due_ms < due_ms)
-            due_ms = supervisor->check.due_ms;
+        due_ms = MIN(due_ms, supervisor->stop_ms);
+        due_ms = MIN(due_ms, supervisor->kill_ms);
+        due_ms = MIN(due_ms, supervisor->check.due_ms);
         struct pollfd events[3 + STREAMS] = {{.fd = supervisor->signals, .events = POLLIN},
                                              {.fd = supervisor->check.pipe, .events = POLLIN},
                                              {.fd = supervisor->engine_stop, .events = POLLIN}};
         int64_t streams_ms = streams_prepare(&supervisor->streams, true, events + 3);
-        if (streams_ms < due_ms)
-            due_ms = streams_ms;
+        due_ms = MIN(due_ms, streams_ms);
         now_ms = hive_clock_monotonic_ms();
         poll(events, sizeof events / sizeof *events, due_ms > now_ms ? (int)(due_ms - now_ms) : 0);
         streams_copy(&supervisor->streams, events + 3);

@@ -48,11 +48,10 @@ static int write_all(int file, const char *data, size_t bytes, size_t *written)
 /* Not atomic, but on most file systems it needs no new block, as the files are small. */
 static bool overwrite(const char *path, const void *data, size_t bytes)
 {
-    size_t written;
     int file = open(path, O_WRONLY | O_CLOEXEC);
     if (file < 0)
         return false;
-    bool is_done = write_all(file, data, bytes, &written) == 0 && ftruncate(file, (off_t)bytes) == 0;
+    bool is_done = hive_file_write_all(file, data, bytes) == 0 && ftruncate(file, (off_t)bytes) == 0;
     close(file);
     return is_done;
 }
@@ -60,9 +59,8 @@ static bool overwrite(const char *path, const void *data, size_t bytes)
 int task_directory_write(const char *directory, const char *name, const void *data, size_t bytes)
 {
     char *path = hive_format("%s/%s", directory, name), *new_path = hive_format("%s/%s.new", directory, name);
-    size_t written;
     int file = open(new_path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    int result = file < 0 ? -errno : write_all(file, data, bytes, &written);
+    int result = file < 0 ? -errno : hive_file_write_all(file, data, bytes);
     if (file >= 0)
         close(file);
     if (!result && rename(new_path, path) < 0)
@@ -142,11 +140,11 @@ void task_directory_reset(const char *directory)
 
 /* ---- status ---- */
 
+/* A status, and those of its members that have another form in the file. */
 struct status_file {
-    char state[16], detail[HIVE_ERROR_BYTES], ports[HIVE_TASK_PORTS_BYTES];
+    struct task_status status;
+    char state[16];
     int64_t pid, started_at, exit_code, signal; /* exit_code -1: none */
-    int restarts;
-    bool is_starting, is_ending, is_killing, is_unhealthy, has_empty_data;
 };
 
 static const struct hive_json_field status_fields[] = {
@@ -156,34 +154,27 @@ static const struct hive_json_field status_fields[] = {
     {"exit_code", HIVE_JSON_NUMBER, HIVE_JSON_AT(struct status_file, exit_code), .is_required = true,
      .min = -1, .max = UINT32_MAX},
     {"signal", HIVE_JSON_NUMBER, HIVE_JSON_AT(struct status_file, signal), .is_required = true},
-    {"starting", HIVE_JSON_FLAG, HIVE_JSON_AT(struct status_file, is_starting)},
-    {"ending", HIVE_JSON_FLAG, HIVE_JSON_AT(struct status_file, is_ending)},
-    {"killing", HIVE_JSON_FLAG, HIVE_JSON_AT(struct status_file, is_killing)},
-    {"unhealthy", HIVE_JSON_FLAG, HIVE_JSON_AT(struct status_file, is_unhealthy)},
-    {"empty_data", HIVE_JSON_FLAG, HIVE_JSON_AT(struct status_file, has_empty_data)},
-    {"restarts", HIVE_JSON_INT, HIVE_JSON_AT(struct status_file, restarts)},
-    {"detail", HIVE_JSON_TEXT, HIVE_JSON_AT(struct status_file, detail)},
-    {"ports", HIVE_JSON_TEXT, HIVE_JSON_AT(struct status_file, ports)},
+    {"starting", HIVE_JSON_FLAG, HIVE_JSON_AT(struct status_file, status.is_starting)},
+    {"ending", HIVE_JSON_FLAG, HIVE_JSON_AT(struct status_file, status.is_ending)},
+    {"killing", HIVE_JSON_FLAG, HIVE_JSON_AT(struct status_file, status.is_killing)},
+    {"unhealthy", HIVE_JSON_FLAG, HIVE_JSON_AT(struct status_file, status.is_unhealthy)},
+    {"empty_data", HIVE_JSON_FLAG, HIVE_JSON_AT(struct status_file, status.has_empty_data)},
+    {"restarts", HIVE_JSON_INT, HIVE_JSON_AT(struct status_file, status.restarts)},
+    {"detail", HIVE_JSON_TEXT, HIVE_JSON_AT(struct status_file, status.detail)},
+    {"ports", HIVE_JSON_TEXT, HIVE_JSON_AT(struct status_file, status.ports)},
     {0},
 };
 
 int task_status_write(const char *directory, const struct task_status *status)
 {
     struct status_file file = {
+        .status = *status,
         .pid = status->supervisor.pid,
         .started_at = (int64_t)status->supervisor.started_at,
         .exit_code = status->exit_code == FSM_NO_EXIT_CODE ? -1 : (int64_t)status->exit_code,
         .signal = status->signal,
-        .is_starting = status->is_starting,
-        .is_ending = status->is_ending,
-        .is_killing = status->is_killing,
-        .is_unhealthy = status->is_unhealthy,
-        .has_empty_data = status->has_empty_data,
-        .restarts = status->restarts,
     };
     snprintf(file.state, sizeof file.state, "%s", fsm_task_state_name(status->state));
-    snprintf(file.detail, sizeof file.detail, "%s", status->detail);
-    snprintf(file.ports, sizeof file.ports, "%s", status->ports);
     return task_directory_write_json(directory, "status", status_fields, &file);
 }
 
@@ -191,20 +182,12 @@ int task_status_read(const char *directory, struct task_status *status, struct h
 {
     struct status_file file = {0};
     int result = task_directory_read_json(directory, "status", status_fields, &file, error);
-    *status = (struct task_status){
-        .state = fsm_task_state_of(file.state),
-        .is_starting = file.is_starting,
-        .is_ending = file.is_ending,
-        .is_killing = file.is_killing,
-        .is_unhealthy = file.is_unhealthy,
-        .has_empty_data = file.has_empty_data,
-        .restarts = file.restarts,
-        .supervisor = {.pid = (pid_t)file.pid, .started_at = (uint64_t)file.started_at},
-        .exit_code = file.exit_code < 0 ? FSM_NO_EXIT_CODE : (uint32_t)file.exit_code,
-        .signal = (uint32_t)file.signal,
-    };
-    snprintf(status->detail, sizeof status->detail, "%s", file.detail);
-    snprintf(status->ports, sizeof status->ports, "%s", file.ports);
+    *status = file.status;
+    status->state = fsm_task_state_of(file.state);
+    status->supervisor =
+        (struct hive_process){.pid = (pid_t)file.pid, .started_at = (uint64_t)file.started_at};
+    status->exit_code = file.exit_code < 0 ? FSM_NO_EXIT_CODE : (uint32_t)file.exit_code;
+    status->signal = (uint32_t)file.signal;
     if (!result && status->state < FSM_TASK_RUNNING)
         result = hive_error_set(error, -EINVAL, "%s has an unknown state", directory);
     return result;
