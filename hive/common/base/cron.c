@@ -7,6 +7,7 @@
 #include <strings.h>
 #include <time.h>
 
+#include "base/text.h"
 #include "base/timezone.h"
 
 #define BLANKS " \t"
@@ -64,25 +65,17 @@ static int read_value(const char **at, const struct field *field)
     return read_number(at, field->min, field->max);
 }
 
-static bool skip(const char **at, char wanted)
-{
-    if (**at != wanted)
-        return false;
-    ++*at;
-    return true;
-}
-
 static bool read_range(const char **at, const struct field *field, uint64_t *values)
 {
     int first = field->min, last = field->max;
-    if (!skip(at, '*')) {
+    if (!text_skip(at, '*')) {
         first = read_value(at, field);
         if (**at != '/')
-            last = skip(at, '-') ? read_value(at, field) : first;
+            last = text_skip(at, '-') ? read_value(at, field) : first;
     }
     if (field == &fields[WEEKDAY] && first > 0 && last == 0) /* sat-sun */
         last = 7;
-    int step = skip(at, '/') ? read_number(at, 1, field->max + 1) : 1;
+    int step = text_skip(at, '/') ? read_number(at, 1, field->max + 1) : 1;
     if (first < 0 || last < first || step < 0)
         return false;
     for (int value = first; value <= last; value += step)
@@ -97,7 +90,7 @@ static int read_field(const char *word, size_t bytes, const struct field *field,
     while (read_range(&at, field, values)) {
         if (at == word + bytes)
             return 0;
-        if (!skip(&at, ','))
+        if (!text_skip(&at, ','))
             break;
     }
     return hive_error_set(

@@ -2,12 +2,12 @@
 #include "base/parse.h"
 
 #include <errno.h>
-#include <locale.h>
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
+#include "base/c_locale.h"
 #include "base/text.h"
 #include "hive/memory.h"
 
@@ -59,22 +59,13 @@ static double size_of_unit(const struct unit *units, const char *name, size_t by
     return 0;
 }
 
-/* Reads a number as strtod does in the C locale. */
-static double read_number(const char *text, char **end)
-{
-    locale_t plain = newlocale(LC_ALL_MASK, "C", NULL);
-    double number = strtod_l(text, end, plain);
-    freelocale(plain);
-    return number;
-}
-
 /* Reads the number at the start of `text` into `*number`, and returns its length, or 0 if there is none.
  * Before a final "s" or "ms", the number can have any form of C, as in the lessons of 1.0.0. Otherwise only a
  * copy of its decimal part goes to strtod, which would accept "0x1d" and "inf". */
 static size_t scan_number(const char *text, double *number)
 {
     char copy[NUMBER_BYTES + 1] = "", *end;
-    *number = read_number(text, &end);
+    *number = strtod_l(text, &end, hive_c_locale());
     if (*number > 0 && (strcmp(end, "s") == 0 || strcmp(end, "ms") == 0))
         return (size_t)(end - text);
     size_t bytes = strspn(text, DIGITS ".,eE+-"), whole = strspn(text, DIGITS);
@@ -84,7 +75,7 @@ static size_t scan_number(const char *text, double *number)
     size_t decimals = whole && copy[whole] == ',' ? strspn(copy + whole + 1, DIGITS) : 0;
     if (decimals && (decimals != 3 || *copy == '0')) /* "1,500" has two meanings */
         copy[whole] = '.';
-    *number = read_number(copy, &end);
+    *number = strtod_l(copy, &end, hive_c_locale());
     return (size_t)(end - copy);
 }
 
@@ -122,7 +113,7 @@ static int parse_amount(const char *text, const struct unit *units, double unit,
 static int parse_real(const char *text, const struct unit *units, double *value)
 {
     char *end;
-    double number = read_number(text, &end);
+    double number = strtod_l(text, &end, hive_c_locale());
     if (*end || !(number > 0 && number <= LARGEST))
         return parse_amount(text, units, 1, LARGEST, value);
     *value = number;

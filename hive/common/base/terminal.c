@@ -9,7 +9,6 @@
 
 #include "base/encoding.h"
 #include "base/user_locale.h"
-#include "hive/encoding.h"
 
 bool hive_terminal_takes_utf8(void)
 {
@@ -37,8 +36,7 @@ static size_t printable_bytes(const unsigned char *text, size_t bytes)
 {
     if (*text < 0xc0 || !hive_terminal_takes_utf8() || hive_terminal_control(text, bytes))
         return 0;
-    size_t length = *text >= 0xf0 ? 4 : *text >= 0xe0 ? 3 : 2;
-    return length <= bytes && hive_is_utf8((const char *)text, length) ? length : 0;
+    return hive_utf8_character((const char *)text, bytes);
 }
 
 static void escape(struct hive_buffer *text, const void *data, size_t bytes, bool keeps_lines)

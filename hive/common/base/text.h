@@ -25,6 +25,14 @@ size_t hive_text_blanks(const char *text);
 /* Returns the length in bytes of `text` up to its first blank, or the first of the characters in `ends`. */
 size_t hive_text_word(const char *text, const char *ends);
 
+/* Advances `*at` if it points to the character `wanted`, and returns true if it did. */
+static inline bool text_skip(const char **at, char wanted)
+{
+    bool is_there = **at == wanted;
+    *at += is_there;
+    return is_there;
+}
+
 /* Cuts off the blanks at the end of `text`, and returns a pointer to what follows the blanks at its start. */
 char *hive_text_trim(char *text);
 

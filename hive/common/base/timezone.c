@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <time.h>
 
+#include "base/text.h"
 #include "hive/file.h"
 #include "hive/limits.h"
 #include "hive/memory.h"
@@ -31,13 +32,6 @@ struct hive_timezone {
 
 /* ---- the rule ---- */
 
-static bool skip(const char **at, char wanted)
-{
-    bool is_there = **at == wanted;
-    *at += is_there;
-    return is_there;
-}
-
 static bool read_number(const char **at, int min, int max, int *number)
 {
     const char *start = *at;
@@ -49,10 +43,10 @@ static bool read_number(const char **at, int min, int max, int *number)
 static bool read_time(const char **at, int sign, int *time_s)
 {
     int hours, minutes = 0, seconds = 0;
-    if (!skip(at, '+') && skip(at, '-'))
+    if (!text_skip(at, '+') && text_skip(at, '-'))
         sign = -sign;
-    if (!read_number(at, 0, 167, &hours) || (skip(at, ':') && !read_number(at, 0, 59, &minutes)) ||
-        (skip(at, ':') && !read_number(at, 0, 59, &seconds)))
+    if (!read_number(at, 0, 167, &hours) || (text_skip(at, ':') && !read_number(at, 0, 59, &minutes)) ||
+        (text_skip(at, ':') && !read_number(at, 0, 59, &seconds)))
         return false;
     *time_s = sign * (hours * HOUR_S + minutes * 60 + seconds);
     return true;
@@ -61,22 +55,23 @@ static bool read_time(const char **at, int sign, int *time_s)
 static void skip_abbreviation(const char **at)
 {
     *at += strcspn(*at, **at == '<' ? ">" : "0123456789+-,");
-    skip(at, '>');
+    text_skip(at, '>');
 }
 
 static bool read_change(const char **at, struct yearly_change *change)
 {
     change->time_s = 2 * HOUR_S;
-    return skip(at, ',') && skip(at, 'M') && read_number(at, 1, 12, &change->month) && skip(at, '.') &&
-           read_number(at, 1, 5, &change->week) && skip(at, '.') && read_number(at, 0, 6, &change->weekday) &&
-           (!skip(at, '/') || read_time(at, 1, &change->time_s));
+    return text_skip(at, ',') && text_skip(at, 'M') && read_number(at, 1, 12, &change->month) &&
+           text_skip(at, '.') && read_number(at, 1, 5, &change->week) && text_skip(at, '.') &&
+           read_number(at, 0, 6, &change->weekday) &&
+           (!text_skip(at, '/') || read_time(at, 1, &change->time_s));
 }
 
 /* Parses the rule at the end of a TZif file into `zone`, and returns false if it is invalid. The rule stands
  * between two newlines, and its offsets count westwards. */
 static bool read_rule(const char *at, struct hive_timezone *zone)
 {
-    if (!skip(&at, '\n'))
+    if (!text_skip(&at, '\n'))
         return false;
     zone->has_rule = *at != '\n';
     if (!zone->has_rule)
