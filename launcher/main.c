@@ -38,6 +38,7 @@
     "The nodes apply the fault themselves, so no root is needed. It lasts until 'launcher heal' or the end " \
     "of the cluster, also across restarts of a node. It does not apply to nodes that are added later."
 
+/* A verb that runs with verb_run also needs a row in `actions` of verbs/verbs.c. */
 static const struct hive_command verbs[] = {
     {.name = "add",
      .summary = "Add queens or drones to a running cluster",

@@ -69,6 +69,7 @@ struct drone *drone_create(const struct drone_config *config)
     struct drone *drone = hive_calloc(1, sizeof *drone);
     snprintf(drone->name, sizeof drone->name, "%s", config->name);
     drone->config = *config;
+    drone->config.name = drone->name;
     drone->task_runner =
         task_runner_create(config->capacity, config->hollow ? HOLLOW_OUTCOMES : HIVE_DRONE_OUTCOMES);
     drone->hollow = config->hollow ? hollow_create(config->hollow) : NULL;
@@ -226,9 +227,9 @@ void drone_health_json(struct drone *drone, struct hive_buffer *json)
     registration_queen(drone->registration, queen);
     json_append_text_or_null(json, "queen", queen);
     registration_append(drone->registration, json);
+    bool allows_exec = drone->hollow || (drone->exec && drone->config.allow_exec && can_begin);
     hive_buffer_format(json, ",\"capacity\":%d,\"allow\":{\"exec\":%s", drone->config.capacity,
-                       drone->hollow || (drone->exec && drone->config.allow_exec && can_begin) ? "true"
-                                                                                               : "false");
+                       allows_exec ? "true" : "false");
     if (drone->hollow)
         hive_buffer_append_text(json, ",\"container\":true");
     if (drone->exec && drone->config.allow_container) {

@@ -38,9 +38,9 @@
  *     TXN             compare success failure
  *     KV_COMPARE      key value condition
  *     KV_GET          key
- *     SERVICE_STEP    task step instance slot revision replicas instances ready
+ *     SERVICE_STEP    task step instance slot revision replicas instances ready_instances
  *     SERVICE_ROLLBACK task revision
- *     TASK_PROGRESS   task attempt drone ready restarts detail ports
+ *     TASK_PROGRESS   task attempt drone is_ready restarts detail ports
  *     TASK_MOVE       task attempt
  *     TASK_GIVE_UP    task attempt
  *     DATA_ASSIGN     task drone store
@@ -59,7 +59,7 @@
  *     DRONE_ARRIVE    drone name version capacity hostname former
  *     DATA_UNUSED     task attempt
  *     DATA_INHERIT    as DATA_ADOPT, then name
- *     DATA_REPLACE    as DATA_ADOPT, then ready
+ *     DATA_REPLACE    as DATA_ADOPT, then sees_replaced_copy
  *
  *     key, value, text, spec 4 bytes: length; then the bytes
  *     drone, name, version, store, cron, zone,

@@ -1,4 +1,5 @@
 /* The queens: role, log and timeline of each in one row. */
+#include <assert.h>
 #include <ctype.h>
 #include <sys/param.h>
 
@@ -16,6 +17,7 @@ static void fill_figure(const struct view *view, const struct node *node, struct
                                 [SORT_LAST] = node->health.log_last,
                                 [SORT_COMMIT] = node->health.log_commit,
                                 [SORT_APPLIED] = node->health.log_applied};
+    assert((size_t)field->sort < sizeof figures / sizeof *figures);
     if (model_is_known(view->model, figures[field->sort]))
         view_fill_number(node, figures[field->sort], field);
 }

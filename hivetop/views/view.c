@@ -35,13 +35,19 @@ bool view_is_stale(const struct node *node)
 
 enum style view_style(const struct node *node)
 {
-    static const enum style styles[] = {[CONDITION_NEW] = STYLE_DIM,
-                                        [CONDITION_STARTING] = STYLE_DIM,
-                                        [CONDITION_SILENT] = STYLE_WARNING,
-                                        [CONDITION_PAUSED] = STYLE_PAUSED,
-                                        [CONDITION_DOWN] = STYLE_BAD};
-    if (node->condition != CONDITION_UP)
-        return styles[node->condition];
+    switch (node->condition) {
+    case CONDITION_NEW:
+    case CONDITION_STARTING:
+        return STYLE_DIM;
+    case CONDITION_SILENT:
+        return STYLE_WARNING;
+    case CONDITION_PAUSED:
+        return STYLE_PAUSED;
+    case CONDITION_DOWN:
+        return STYLE_BAD;
+    case CONDITION_UP:
+        break;
+    }
     if (node->role == HIVE_ROLE_DRONE)
         return node->health.ready ? STYLE_NORMAL : STYLE_DIM;
     return node->health.raft_state == HIVE_RAFT_LEADER      ? STYLE_LEADER
