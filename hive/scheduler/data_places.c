@@ -199,7 +199,8 @@ static void judge_heir(const struct scheduler *scheduler, struct data_place *pla
     if (heir->is_deleting && !is_beside)
         return;
     place->heir = heir;
-    place->can_compare = is_beside && !place->data->is_deleting &&
+    place->can_compare = is_beside && place->drone->offer.protocol >= DRONE_PROTOCOL_1_5 &&
+                         !place->data->is_deleting &&
                          heir->inherited_index == place->data->bequeathed_index &&
                          has_usable_copy(place->drone, place->data) && has_usable_copy(place->drone, heir) &&
                          !fsm_data_is_in_use(scheduler->fsm, heir);

@@ -110,11 +110,14 @@ static bool may_have_taken_copy(const struct fsm_data *row, const struct fsm_dat
 static bool was_copied_before_job(const struct fsm *fsm, const struct fsm_data *row,
                                   const struct fsm_data *original)
 {
-    const struct task_row *user = task_row_find(fsm->tasks, original->task);
-    bool is_job = user && !user->task.service && !user->task.scheduled_by;
-    bool is_copy =
-        row->inherited_index > original->replaced_below && row->created_index == original->created_index;
-    return is_job && is_copy && row != original;
+    struct task_row *user = task_row_find(fsm->tasks, original->task);
+    if (!user || row == original || row->inherited_index <= original->replaced_below ||
+        row->created_index != original->created_index)
+        return false;
+    for (; user && user->task.number > row->inherited_index; user = RB_PREV(task_tree, , user))
+        if ((user->task.service || user->task.scheduled_by) && fsm_data_of(fsm, &user->task) == original)
+            return false;
+    return original->task > row->inherited_index;
 }
 
 const struct fsm_data *fsm_data_heir(const struct fsm *fsm, const struct fsm_data *data)

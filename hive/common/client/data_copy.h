@@ -88,7 +88,7 @@ struct data_mark {
     /* Instead of getting an identity, the directory is to become a copy of the files of `seen`. */
     bool is_clone;
     /* With `is_clone`: the directory was made as such a copy, and is only to be compared with `seen`. A drone
-     * that lacks this field rejects the request, because the directory has an identity by now. */
+     * before DRONE_PROTOCOL_1_5 would ignore this field, so it must not get such a request. */
     bool is_comparison;
     /* The id of the store that the leader means, or empty for any store. */
     char store[HIVE_NAME_BYTES];
