@@ -36,6 +36,8 @@ struct cli {
     bool has_fallback;
     /* It waits for a task that does not need the queens, so requests are repeated until there is a leader. */
     bool is_patient;
+    /* The run of hive apply that waits and uploads keep alive (applications/runs.h), or NULL. */
+    struct apply_run *run;
     /* The verb reports HIVE_EXIT_UNAVAILABLE itself: the usual message can say that nothing was changed. */
     bool reports_outage;
     /* When a wait ends (monotonic): requests get the time until then instead of `timeout_ms`. 0: none. */

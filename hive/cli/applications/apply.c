@@ -3,6 +3,7 @@
  * runs.c describes what happens if several runs of apply overlap. */
 #include "base/json.h"
 #include "cli/applications/application.h"
+#include "cli/applications/runs.h"
 #include "cli/tasks/failure.h"
 #include "cli/tasks/file_differences.h"
 #include "cli/tasks/program.h"
@@ -423,13 +424,15 @@ static enum hive_exit give_way(struct apply *apply, const char *name, struct ste
     cJSON *present = NULL;
     bool has_failed = run_phase_of(run_find_successor(&apply->run, name)) == RUN_FAILED;
     enum hive_exit result = find_newest(apply, name, &present);
+    struct hive_task task = hive_task_of(present), planned = hive_task_of(step->task);
     bool is_undone = has_changed && is_as_planned(step, present);
-    if (!result && (apply->run.was_stuck || has_failed || is_undone))
+    bool is_rolled_back =
+        task.rolled_back_from > planned.revision && task.rolled_back_from != planned.rolled_back_from;
+    if (!result && (apply->run.was_stuck || has_failed || is_undone || is_rolled_back))
         result = fail_as_overtaken(apply, name);
-    struct hive_task task = hive_task_of(present);
     snprintf(step->id, sizeof step->id, "%s", task.id);
     step->action = GIVE_WAY;
-    step->revision = 0;
+    step->revision = task.revision;
     step->is_ready = !present || task.is_stopping || hive_task_is(&task, "stopped") || task.is_schedule;
     cJSON_Delete(present);
     return result;
@@ -452,7 +455,6 @@ static enum hive_exit await_goal(struct apply *apply, enum cli_goal goal, const 
     struct cli_wait wait = apply->wait;
     cli.json = false; /* the report is the only document */
     wait.cli = &cli;
-    wait.run = &apply->run;
     wait.goal = goal;
     wait.revision = revision;
     cli_wait_begin(&cli, &wait);
@@ -469,7 +471,7 @@ static enum hive_exit await_success(struct apply *apply, const char *name, const
         struct hive_task task;
         cJSON *json;
         cli_pause(pause_ms);
-        run_keep_alive(&apply->run, &cli);
+        run_keep_alive(&cli);
         result = cli_task_get(&cli, id, &task, &json);
         if (result || hive_task_is(&task, "succeeded")) {
             cJSON_Delete(json);
@@ -552,7 +554,7 @@ static enum hive_exit spare_job(struct apply *apply, const cJSON *task)
         if (is_late(apply) && hive_clock_monotonic_ms() >= sure_ms)
             return cli_fail(HIVE_EXIT_CONFLICT, "nothing was changed: try again later");
         cli_pause(pause_ms);
-        run_keep_alive(&apply->run, &cli);
+        run_keep_alive(&cli);
         result = cli_task_get(&cli, job.id, &(struct hive_task){0}, &present);
         is_spared = must_spare(apply, present);
         cJSON_Delete(present);
@@ -571,6 +573,7 @@ static enum hive_exit await_data(const struct apply *apply, const struct applica
     cli.is_patient = !apply->wait.deadline_ms;
     for (int pause_ms = 0; !result; pause_ms = cli_longer_pause(pause_ms)) {
         cli_pause(pause_ms);
+        run_keep_alive(&cli);
         cJSON *data = application_list_data(&cli, apply->application.name, &result);
         const char *fault =
             application_data_fault(&apply->application, job, hive_json_find(data, "directories"));
@@ -756,6 +759,8 @@ static enum hive_exit take_step(struct apply *apply, size_t index)
         if (result == HIVE_EXIT_CONFLICT && run_find_successor(&apply->run, entry->name))
             result = give_way(apply, entry->name, step, false);
     }
+    if (!result && runs_once(entry->request) && is_awaited(apply, entry))
+        run_add_job(&apply->run, entry->name);
     if (!result)
         report(apply, entry->name, step);
     else if (!apply->has_met_successor)
@@ -836,15 +841,12 @@ static enum hive_exit carry_out_plan(struct apply *apply)
 static cJSON *describe_run(const struct apply *apply)
 {
     cJSON *json = cJSON_CreateObject();
-    cJSON *names = cJSON_AddArrayToObject(json, "names"), *jobs = cJSON_AddArrayToObject(json, "jobs");
+    cJSON *names = cJSON_AddArrayToObject(json, "names");
+    cJSON_AddArrayToObject(json, "jobs");
     cJSON_AddStringToObject(json, "application", apply->application.name);
     cJSON_AddBoolToObject(json, "prunes", apply->must_prune);
-    for (size_t i = 0; i < apply->application.count; i++) {
-        const struct application_entry *entry = &apply->application.entries[i];
-        cJSON_AddItemToArray(names, cJSON_CreateString(entry->name));
-        if (runs_once(entry->request) && is_awaited(apply, entry))
-            cJSON_AddItemToArray(jobs, cJSON_CreateString(entry->name));
-    }
+    for (size_t i = 0; i < apply->application.count; i++)
+        cJSON_AddItemToArray(names, cJSON_CreateString(apply->application.entries[i].name));
     return json;
 }
 
@@ -852,6 +854,7 @@ static enum hive_exit bring_up(struct apply *apply)
 {
     const cJSON *job;
     apply->wait.has_shortfall = &apply->has_shortfall;
+    apply->cli.run = &apply->run;
     enum hive_exit result =
         apply->is_dry ? HIVE_EXIT_OK : run_begin(&apply->run, &apply->cli, describe_run(apply));
     if (!result)

@@ -110,12 +110,13 @@ enum hive_exit run_report(struct apply_run *run, const struct cli *cli, enum run
     return HIVE_EXIT_OK;
 }
 
-void run_keep_alive(struct apply_run *run, const struct cli *cli)
+void run_keep_alive(const struct cli *cli)
 {
+    struct apply_run *run = cli->run;
     struct cli reporter = *cli;
     reporter.is_patient = false;
     reporter.reports_outage = true;
-    if (run->phase != RUN_WAITING || hive_clock_monotonic_ms() - run->reported_ms >= REPORT_MS)
+    if (run && (run->phase != RUN_WAITING || hive_clock_monotonic_ms() - run->reported_ms >= REPORT_MS))
         run_report(run, &reporter, RUN_WAITING);
 }
 
@@ -137,6 +138,12 @@ enum hive_exit run_begin(struct apply_run *run, const struct cli *cli, cJSON *re
         result = run_report(run, cli, RUN_WAITING);
     }
     return result;
+}
+
+void run_add_job(struct apply_run *run, const char *name)
+{
+    if (run->report)
+        cJSON_AddItemToArray(cJSON_GetObjectItemCaseSensitive(run->report, "jobs"), cJSON_CreateString(name));
 }
 
 void run_finish(struct apply_run *run, const struct cli *cli, enum hive_exit result)

@@ -28,14 +28,16 @@ struct apply_run {
 };
 
 /* Gets a number for the run from the leader, and waits until no earlier run is in the middle of a change.
- * Takes ownership of `report`, which has the "application", the "names" in its file, the "jobs" for whose end
- * the run will wait, and whether it "prunes". */
+ * Takes ownership of `report`, which has the "application", the "names" in its file, an empty list of "jobs",
+ * and whether it "prunes". */
 enum hive_exit run_begin(struct apply_run *run, const struct cli *cli, cJSON *report);
 /* Reports the run's phase to the leader, and stores the answer, which lists the other runs. */
 enum hive_exit run_report(struct apply_run *run, const struct cli *cli, enum run_phase phase);
-/* Reports to the leader that the run is waiting, at most once a second. Call this at each poll of a wait. A
- * failure is ignored, since the wait itself handles an outage. */
-void run_keep_alive(struct apply_run *run, const struct cli *cli);
+/* Reports that `cli->run` is waiting, at most once a second, and does nothing if that is NULL. Waits and
+ * uploads call it often. It prints no error if no leader answers, since its caller will. */
+void run_keep_alive(const struct cli *cli);
+/* Adds a job for whose end the run will wait to its next reports, so that later runs spare that job. */
+void run_add_job(struct apply_run *run, const char *name);
 /* Reports the result of the run to the leader, and frees the run's members. */
 void run_finish(struct apply_run *run, const struct cli *cli, enum hive_exit result);
 

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "base/json.h"
+#include "cli/applications/runs.h"
 #include "cli/tasks/failure.h"
 #include "hive/clock.h"
 #include "hive/json.h"
@@ -57,8 +58,8 @@ static void show_progress(struct cli_wait *wait, const struct hive_task *service
         print_progress(wait, service);
     wait->idle_polls = service->outdated == wait->outdated ? wait->idle_polls + 1 : 0;
     wait->outdated = service->outdated;
-    if (wait->run)
-        wait->run->is_stuck = *service->obstacle || wait->idle_polls >= STUCK_POLLS;
+    if (wait->cli->run)
+        wait->cli->run->is_stuck = *service->obstacle || wait->idle_polls >= STUCK_POLLS;
 }
 
 /* A leader of 1.0.0 reports no progress. */
@@ -248,8 +249,7 @@ enum hive_exit cli_wait_for_goal(struct cli_wait wait, const char *id)
     for (;; cli_pause(SERVICE_POLL_MS)) {
         struct hive_task task;
         cJSON *json;
-        if (wait.run)
-            run_keep_alive(wait.run, cli);
+        run_keep_alive(cli);
         result = cli_task_get(cli, id, &task, &json);
         if (result == HIVE_EXIT_OK && !wait.update && wait.goal != CLI_GOAL_ENDED)
             wait.update = first = cJSON_Duplicate(json, true);

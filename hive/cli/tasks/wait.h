@@ -2,7 +2,6 @@
 #ifndef CLI_WAIT_H
 #define CLI_WAIT_H
 
-#include "cli/applications/runs.h"
 #include "cli/tasks/task.h"
 
 #define CLI_WAIT_LIMIT_HELP                                                                                  \
@@ -13,11 +12,10 @@ enum cli_goal { CLI_GOAL_UP, CLI_GOAL_SCALED, CLI_GOAL_ENDED };
 struct cli_wait {
     const struct cli *cli;
     enum cli_goal goal;
-    const cJSON *update;   /* a request or task with the awaited program; NULL: the one found first */
-    int replicas;          /* what CLI_GOAL_SCALED waits for; else the number that was found last */
-    int64_t deadline_ms;   /* monotonic; 0: none */
-    bool *has_shortfall;   /* or NULL; it is set if the goal is reached, but the service is not as wanted */
-    struct apply_run *run; /* or NULL; each poll keeps it alive, and sets whether it is stuck */
+    const cJSON *update; /* a request or task with the awaited program; NULL: the one found first */
+    int replicas;        /* what CLI_GOAL_SCALED waits for; else the number that was found last */
+    int64_t deadline_ms; /* monotonic; 0: none */
+    bool *has_shortfall; /* or NULL; it is set if the goal is reached, but the service is not as wanted */
     int outdated, idle_polls; /* the old instances that were left, and the polls since that number changed */
     int polls;
     int revision;                       /* of the service after the change; 0: the one found first */

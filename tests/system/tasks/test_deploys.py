@@ -179,6 +179,19 @@ def test_the_named_command_ends_the_wait_for_a_migration(shop):
     assert first.wait(PATIENCE_S) != 0
 
 
+def test_two_applies_that_wait_behind_a_migration_do_not_wait_for_each_other(shop):
+    first = shop.start("--wait", jobs=shop.migration(1))
+    await_(shop.migrations, "the first migration runs")
+    queued = []
+    for version in 2, 3:
+        queued.append(shop.start("--wait", jobs={"migrate": program(version, **DONE)}))
+        await_line(queued[-1], "waiting for the running job")
+    first.kill()
+    for run in queued:
+        await_end(run, 0)
+    assert shop.versions("migrate") == [3]
+
+
 def test_an_apply_continues_one_that_was_interrupted_during_the_migration(shop):
     first = shop.start("--wait", **shop.release(1))
     await_(shop.migrations, "the migration runs")
