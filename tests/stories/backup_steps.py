@@ -1,5 +1,8 @@
 """Steps in which the user makes a backup, or restores one."""
 
+import pathlib
+
+from owner_steps import discard_old_copies
 from shell import Wrong
 from step import step
 from user import BLOG
@@ -93,6 +96,10 @@ def lose_queen(user):
     restore_with_surviving_drones(user, backup).require_success()
 
 
+def archives_in(user, backup):
+    return {path.name for path in pathlib.Path(user.shell.home).glob(f"{backup.directory}/*.tar")}
+
+
 @step()
 def restore_wrong_day_first(user):
     """Monday's backup is restored by mistake, and then Friday's, on the same drones. Hive may offer both, and the user takes Friday's."""
@@ -110,3 +117,6 @@ def restore_wrong_day_first(user):
         result = user.shell.attempt(f"hive restore {friday.directory}")
     result.require_success()
     user.return_to(friday)
+    # The mistake may have brought back data that was deleted before Friday. Hive rightly warns of those files until they are removed.
+    if archives_in(user, monday) - archives_in(user, friday):
+        discard_old_copies(user)
