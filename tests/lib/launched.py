@@ -71,9 +71,9 @@ class Launcher:
     def text(self):
         return "".join(self.lines)
 
-    def await_text(self, pattern):
+    def await_text(self, pattern, seconds=None):
         try:
-            return await_(lambda: re.search(pattern, self.text), f"the launcher says '{pattern}'")
+            return await_(lambda: re.search(pattern, self.text), f"the launcher says '{pattern}'", seconds)
         except AssertionError as error:
             raise AssertionError(f"{error}; it said:\n{self.text}") from None
 

@@ -14,7 +14,7 @@ class Replicas:
         self.state, self.port = state, free_ports(count)
         self.names = [f"r{number + 1}" for number in range(count)]
         self.launcher = state.start("--replica", command, "--queens", str(count), "--port-queens", str(self.port), *options)
-        self.launcher.await_text("ready in")
+        self.launcher.await_text("ready in", 4 * PATIENCE_S)  # the launcher may first compile a lab
 
     def send(self, name, path, value=None):
         connection = http.client.HTTPConnection("127.0.0.1", self.port + self.names.index(name), timeout=PATIENCE_S)
