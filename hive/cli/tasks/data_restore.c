@@ -118,6 +118,20 @@ static bool is_original_of(const cJSON *entry, const cJSON *other)
            cJSON_GetNumberValue(hive_json_find(other, "least_generation"));
 }
 
+/* Returns the full name of the heir that the data called `plain`, such as "/db.1", had when a backup was made,
+ * or "" if it had none. */
+static const char *find_heir(const cJSON *contents, const char *plain)
+{
+    const cJSON *entry = backup_folder_find_entry(contents, plain);
+    const cJSON *other, *entries = hive_json_find(contents, "data");
+    cJSON_ArrayForEach(other, entries) {
+        const char *name = json_text(other, "name");
+        if (strcmp(name + strcspn(name, "/"), plain) == 0 && is_original_of(entry, other))
+            return name;
+    }
+    return json_text(entry, "copied_for"); /* The backup may have left the heir's data out. */
+}
+
 /* Finds the right file for a restore from a file such as BACKUP/db.1.tar. That file has the data of /db.1,
  * which may be an original that its service had left behind (see state/data.c).
  *
@@ -135,7 +149,7 @@ static enum hive_exit choose_file(const struct cli *cli, const struct data_archi
     bool is_plain = strcmp(slash ? slash + 1 : archive->path, strrchr(plain_file, '/') + 1) == 0;
     cJSON *contents = is_plain && !data_hold_look_up(&data) ? backup_folder_read(directory, NULL) : NULL;
     char *owner = hive_format("%s/%s", data.record.application, name);
-    const char *heir = json_text(backup_folder_find_entry(contents, plain), "copied_for");
+    const char *heir = find_heir(contents, plain);
     enum hive_exit status = HIVE_EXIT_OK;
     if (is_original_of(backup_folder_find_entry(contents, plain),
                        backup_folder_find_entry(contents, owner))) {
