@@ -86,6 +86,7 @@ class Job:
 class Shell:
     def __init__(self, programs):
         signal.signal(signal.SIGINT, signal.default_int_handler)  # in a background job, commands would inherit that it is ignored
+        self.programs = programs
         self.home = tempfile.mkdtemp(prefix="story-")
         inherited = {name: value for name, value in os.environ.items() if not name.startswith("HIVE_") or name == "HIVE_TEST"}
         self.environment = dict(inherited, PATH=f"{programs}:{os.environ['PATH']}", HIVE_STORY=self.home, HIVE_TLS_CA="",

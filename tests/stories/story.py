@@ -2,16 +2,18 @@
 
 import contextlib
 import dataclasses
+import itertools
 import random
 
 import backup_steps  # noqa: F401 (these modules fill STEPS)
 import deploy_steps  # noqa: F401
 import machine_steps  # noqa: F401
 import owner_steps  # noqa: F401
+import upgrade_steps
 from processes import free_ports, releasing_ports
 from shell import Shell, Wrong
 from step import STEPS
-from user import ALONE, User
+from user import ALONE, MOST_QUEENS, User
 
 BEGINNINGS = {"alone": ALONE, "shop": "shop"}  # the first word of a story, and the first owner of its database
 
@@ -38,17 +40,21 @@ def draw(seed, without):
         yield from dice.choices(names, [STEPS[name].weight for name in names], k=100)
 
 
-def take(user, word):
+def take(user, word, earlier_programs):
     """Takes a step, judges the result, and writes a row, so that each state of the database differs from all earlier ones."""
     user.shell.comment(f"---- {word}")
     if word in BEGINNINGS:
-        user.shell.run(user.launch_command())
+        if earlier_programs:
+            upgrade_steps.launch(user, earlier_programs)
+        else:
+            user.shell.run(user.launch_command())
         user.start(BEGINNINGS[word])
     else:
         STEPS[word].take(user)
     user.check_services()
     user.write_row()
-    user.check_health()
+    if not user.not_upgraded:  # 1.4.0 warns of a replaced copy
+        user.check_health()
 
 
 def describe_cluster(shell):
@@ -57,10 +63,13 @@ def describe_cluster(shell):
     return ""
 
 
-def play(programs, words, length):
-    """Plays the beginning and up to `length` steps on a new cluster. A step that is not possible at its turn is left out."""
+def play(programs, words, length, earlier_programs=None):
+    """Plays the beginning and up to `length` steps on a new cluster. A step that is not possible at its turn is left out.
+
+    With `earlier_programs`, the story begins on these, and its steps upgrade to `programs`.
+    """
     with releasing_ports(), contextlib.closing(Shell(programs)) as shell:
-        user = User(shell, free_ports(3 + length))  # each step adds one drone at most
+        user = User(shell, free_ports(MOST_QUEENS + 2 + length))  # each step adds one drone at most
         taken = []
         try:
             for word in words:
@@ -68,15 +77,19 @@ def play(programs, words, length):
                     break
                 if word in BEGINNINGS or STEPS[word].is_possible(user.known):
                     taken.append(word)
-                    take(user, word)
+                    take(user, word, earlier_programs)
         except Wrong as wrong:
             shell.comment(f"WRONG: {wrong}\n\n{describe_cluster(shell)}")
             return Ending(taken, user.questions, shell.script(), wrong.kind, str(wrong))
         return Ending(taken, user.questions, shell.script())
 
 
-def play_seed(programs, seed, length, without):
-    return play(programs, draw(seed, without), length)
+def play_seed(programs, seed, length, without, earlier_programs):
+    if not earlier_programs:
+        return play(programs, draw(seed, without), length)
+    later_steps = itertools.islice(draw(seed, without), 1, 1 + length)
+    words = [*upgrade_steps.draw(random.Random(seed)), *later_steps, *upgrade_steps.RESTORES]
+    return play(programs, words, len(words), earlier_programs)
 
 
 def shorten(programs, ending):

@@ -16,6 +16,7 @@ from shell import Wrong
 
 ALONE = ""
 BLOG = "blog"
+MOST_QUEENS = 3
 READ_ROWS = "[ ! -e $HIVE_DATA/rows ] || sed s/^/row:/ $HIVE_DATA/rows"
 SERVER = ["sh", "-c", 'touch "$HIVE_STORY/started-$VERSION"; exec sleep 9999']
 MIGRATION = ["sh", "-c", 'cd "$HIVE_STORY"; touch begun-$SCHEMA; while [ -e slow-$SCHEMA ]; do sleep 0.3; done; touch migrated-$SCHEMA']
@@ -55,6 +56,8 @@ class User:
         self.shell, self.port = shell, port
         self.known = Knowledge()
         self.last_backup = None
+        self.backup_before_upgrade = None
+        self.not_upgraded = set()  # the nodes, and "clients", that still run an earlier release
         self.questions = 0
         self.last_number = 0
 
@@ -65,10 +68,10 @@ class User:
 
     # The cluster.
 
-    def launch_command(self, restore=None):
+    def launch_command(self, restore=None, queens=1):
         """Chooses a new cluster for all later commands, and returns the command that starts it."""
         self.shell.define("HIVE_CLUSTER", f"c{self.new_number()}")
-        command = f"launcher --detach --name $HIVE_CLUSTER -q 1 -d 2 --port-queens {self.port} --port-drones {self.port + 1}"
+        command = f"launcher --detach --name $HIVE_CLUSTER -q {queens} -d 2 --port-queens {self.port} --port-drones {self.port + MOST_QUEENS}"
         return f"{command} --restore {restore}" if restore else command
 
     def listed_data(self):

@@ -30,6 +30,14 @@ def test_a_seeded_story_ends_right(seed):
 
 
 @pytest.mark.slow
+def test_a_story_that_begins_on_1_4_ends_right():
+    """The database returns to its first owner, and then gets the rows of a backup in which db.1.tar is only the original."""
+    upgrade = "back_up_before_upgrade,upgrade_queen,upgrade_queen,upgrade_queen,upgrade_drone,upgrade_drone,upgrade_clients"
+    restores = "delete_originals,change_owner,back_up,lose_all_machines,restore_rows_from_before_upgrade,restore_cluster_from_before_upgrade"
+    assert_ends_right("--upgrade", "--play", f"alone,restore,change_owner,{upgrade},{restores}")
+
+
+@pytest.mark.slow
 def test_a_wrong_story_is_shortened_to_a_script_that_shows_its_fault(tmp_path, state):
     """In version 1.3.0, a service that is tried out takes the application's data, which the user then deletes."""
     told = tell("--programs", V1_3.build() / "bin", "--play", "shop,follow_advice,try_out", "--scripts", tmp_path)
