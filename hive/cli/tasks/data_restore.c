@@ -118,8 +118,8 @@ static bool is_original_of(const cJSON *entry, const cJSON *other)
            cJSON_GetNumberValue(hive_json_find(other, "least_generation"));
 }
 
-/* Returns the full name of the heir that the data called `plain`, such as "/db.1", had when a backup was made,
- * or "" if it had none. */
+/* Returns the full name of the heir that the data called `plain`, such as "/db.1", had when a backup was
+ * made, or "" if it had none. */
 static const char *find_heir(const cJSON *contents, const char *plain)
 {
     const cJSON *entry = backup_folder_find_entry(contents, plain);
