@@ -240,6 +240,18 @@ def test_an_apply_whose_slow_service_is_replaced_waits_for_the_later_one(shop):
     assert shop.versions("web", "worker") == [2, 2]
 
 
+def test_an_apply_that_has_given_way_fails_if_the_later_update_is_rolled_back(shop):
+    never = {"command": "false"}
+    shop.apply(*WAIT, services={"web": program(0)})
+    first = shop.start("--wait", services={"web": program(1, check=never)})
+    await_line(first, "health check has not succeeded")
+    shop.apply(services={"web": program(2, check=never)})
+    await_line(first, "a later apply of shop has begun")
+    do(shop.cluster, "rollback", "web", "--to=1")
+    assert first.wait(PATIENCE_S) != 0
+    assert shop.versions("web") == [0]
+
+
 @pytest.mark.slow
 def test_of_applies_that_start_together_one_whole_file_runs(shop):
     names = [f"s{i}" for i in range(6)]
