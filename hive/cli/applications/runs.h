@@ -21,7 +21,7 @@ struct apply_run {
     int64_t reported_ms;
     /* The term of the leader that has numbered this run. */
     int64_t first_term;
-    /* Set by cli_wait_for_goal() if the awaited service has an obstacle, or does not advance. */
+    /* Set by cli_wait_for_goal() if the awaited service has an obstacle, such as a lack of room. */
     bool is_stuck;
     /* The run was stuck or suspended when a later run began, which is then probably meant to replace it. */
     bool was_stuck;

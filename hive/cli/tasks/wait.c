@@ -11,7 +11,6 @@
 
 #define SERVICE_POLL_MS 200
 #define LOOK_POLLS      10 /* an instance that does not run by then may need the user's attention */
-#define STUCK_POLLS     50 /* without the replacement of an instance */
 
 struct cli_wait cli_wait_prepare(struct cli *cli, enum cli_goal goal)
 {
@@ -56,10 +55,10 @@ static void show_progress(struct cli_wait *wait, const struct hive_task *service
     bool is_wanted = (++wait->polls >= LOOK_POLLS && is_notable) || isatty(STDERR_FILENO);
     if (!cli_task_explain(service, wait->explained) && is_wanted && (!wait->cli->quiet || *service->obstacle))
         print_progress(wait, service);
-    wait->idle_polls = service->outdated == wait->outdated ? wait->idle_polls + 1 : 0;
-    wait->outdated = service->outdated;
+    /* The wait for a port has a limit, and a slow start is no obstacle. */
+    bool has_obstacle = *service->obstacle && strcmp(service->obstacle, "port") != 0;
     if (wait->cli->run)
-        wait->cli->run->is_stuck = *service->obstacle || wait->idle_polls >= STUCK_POLLS;
+        wait->cli->run->is_stuck = has_obstacle && wait->polls >= LOOK_POLLS;
 }
 
 /* A leader of 1.0.0 reports no progress. */

@@ -16,7 +16,6 @@ struct cli_wait {
     int replicas;        /* what CLI_GOAL_SCALED waits for; else the number that was found last */
     int64_t deadline_ms; /* monotonic; 0: none */
     bool *has_shortfall; /* or NULL; it is set if the goal is reached, but the service is not as wanted */
-    int outdated, idle_polls; /* the old instances that were left, and the polls since that number changed */
     int polls;
     int revision;                       /* of the service after the change; 0: the one found first */
     bool has_failed, has_stopped_first; /* both were printed */

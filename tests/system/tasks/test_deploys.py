@@ -240,6 +240,21 @@ def test_an_apply_whose_slow_service_is_replaced_waits_for_the_later_one(shop):
     assert shop.versions("web", "worker") == [2, 2]
 
 
+@pytest.mark.slow
+def test_two_applies_succeed_although_a_service_takes_long_to_start(shop):
+    check = {"command": f"test -e {shop.folder}/go"}
+    services = {"db": program(0, check=check), "web": program(0, depends_on=["db"])}
+    first = shop.start("--wait", services=services)
+    await_line(first, "health check has not succeeded")
+    with pytest.raises(subprocess.TimeoutExpired):
+        first.wait(15)
+    second = shop.start("--wait", services=services)
+    await_line(second, "db: unchanged")
+    (shop.folder / "go").touch()
+    await_end(first, 0)
+    await_end(second, 0)
+
+
 def test_an_apply_that_has_given_way_fails_if_the_later_update_is_rolled_back(shop):
     never = {"command": "false"}
     shop.apply(*WAIT, services={"web": program(0)})
