@@ -240,16 +240,18 @@ static void exclude(struct backup *backup, cJSON *entries, const char *word)
                  *data.error.message ? data.error.message : "it is left out anyway");
 }
 
-/* Checks whether the entry's data is an original that was copied for an heir (see state/data.c), and if so
- * records the heir in the entry. Returns false if it is an original and cannot be saved now. That does not
- * fail the backup, because the service has continued with the heir's copy. */
+/* Records in the entry the heir for which its data was copied (see state/data.c), or "" if there is none.
+ * Returns false if the data is such an original and cannot be saved now. That does not fail the backup,
+ * because the service has continued with the heir's copy. */
 static bool check_original(const struct backup *backup, cJSON *entry)
 {
     struct hive_health drone = {0};
     struct data_hold data = {.cli = &backup->cli, .name = json_text(entry, "name")};
-    if (data_hold_look_up(&data) || !*data.record.heir)
+    if (data_hold_look_up(&data))
         return true;
     cJSON_AddStringToObject(entry, "copied_for", data.record.heir);
+    if (!*data.record.heir)
+        return true;
     if (strcmp(data.record.condition, "current") == 0) /* the leader may be unaware of a failure */
         cli_get_health(data.record.site.drone, backup->cli.timeout_ms, &drone);
     bool is_there = *drone.id;

@@ -137,7 +137,7 @@ static const char *find_heir(const cJSON *contents, const char *plain)
  *
  * If db.1 now means the heir of that original, `*path` is set to the heir's file, and the caller frees it.
  * Otherwise an original is refused, since the user may want either its files or those of its heir. With a
- * full name, the file that was given is always used. */
+ * full name, or if the file is no original, the file that was given is used. */
 static enum hive_exit choose_file(const struct cli *cli, const struct data_archive *archive, char **path)
 {
     struct data_hold data = {.cli = cli, .name = archive->name};
@@ -150,15 +150,10 @@ static enum hive_exit choose_file(const struct cli *cli, const struct data_archi
     cJSON *contents = is_plain && !data_hold_look_up(&data) ? backup_folder_read(directory, NULL) : NULL;
     char *owner = hive_format("%s/%s", data.record.application, name);
     const char *heir = find_heir(contents, plain);
+    const cJSON *own_entry = backup_folder_find_entry(contents, owner);
+    bool is_owners_original = is_original_of(backup_folder_find_entry(contents, plain), own_entry);
     enum hive_exit status = HIVE_EXIT_OK;
-    if (is_original_of(backup_folder_find_entry(contents, plain),
-                       backup_folder_find_entry(contents, owner))) {
-        char *own_file = backup_folder_archive(directory, owner);
-        cli_fail(HIVE_EXIT_OK, "%s has the files of %s, and %s those of %s: restoring the %s", archive->path,
-                 plain, own_file, owner, separator ? "former" : "latter");
-        *path = separator ? NULL : hive_strdup(own_file);
-        free(own_file);
-    } else if (*heir && !separator) {
+    if (*heir && !is_owners_original && !separator) {
         char *heirs_file = backup_folder_archive(directory, heir);
         status =
             cli_fail(HIVE_EXIT_CONFLICT,
@@ -166,6 +161,12 @@ static enum hive_exit choose_file(const struct cli *cli, const struct data_archi
                      "write the full name %s to get the earlier files",
                      archive->path, plain, heir, heirs_file, owner);
         free(heirs_file);
+    } else if (own_entry && *data.record.application && backup_folder_find_entry(contents, plain)) {
+        char *own_file = backup_folder_archive(directory, owner);
+        *path = is_owners_original && !separator ? hive_strdup(own_file) : NULL;
+        cli_fail(HIVE_EXIT_OK, "%s has the files of %s, and %s those of %s: restoring the %s", archive->path,
+                 plain, own_file, owner, *path ? "latter" : "former");
+        free(own_file);
     }
     cJSON_Delete(contents);
     free(owner);
