@@ -45,14 +45,15 @@ static bool has_rival(const struct fsm *fsm, const struct fsm_data_owner *heir)
 }
 
 /* Returns true if `given_up`, the data that an owner has given up, was the original of `data`. The row no
- * longer records that, but the tasks show it: `data` came from another owner, and has run since the last task
- * of the owner of `given_up`. */
+ * longer records that, but the tasks show it: `data` came from another owner, and a service has run on it
+ * since the last task of the owner of `given_up`. A job does not count, since a user who saves the rows with
+ * a job and then deletes the data wants to start empty. */
 static bool was_its_original(const struct fsm *fsm, const struct fsm_data *data,
                              const struct fsm_data *given_up)
 {
     bool began_empty = !data->inherited_index && data->created_index;
     struct task_row *row = task_row_find(fsm->tasks, data->task);
-    if (began_empty || !row)
+    if (began_empty || !row || !row->task.service)
         return false;
     for (; row && row->task.number < given_up->created_index; row = RB_NEXT(task_tree, , row)) {
         if (!row->task.slot)

@@ -80,6 +80,11 @@ void application_report_inheritance(const char *application, const cJSON *reques
         if (is_inherited(directory))
             cli_fail(HIVE_EXIT_OK, "%s gets a copy of the data %s.%d, which belongs to %s", name, name, slot,
                      owner);
+        else if (hive_json_has(directory, "copied_for"))
+            cli_fail(HIVE_EXIT_OK,
+                     "the data of %s is %s/%s.%d; %s has a copy of it, which Hive may delete if it is idle "
+                     "and unchanged",
+                     name, application, name, slot, json_text(directory, "copied_for"));
         else if (!directory || !*application)
             report_namesakes(application, name, slot, directories);
     }

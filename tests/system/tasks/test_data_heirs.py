@@ -1,5 +1,7 @@
 """Idle data is copied between an application and no application, but not between two applications."""
 
+import json
+
 import pytest
 from cluster import await_
 from data_apps import MIGRATION, WAIT, advice, application, await_starts, await_waiting, do, folder_of, listing, run_alone, starts, store_of
@@ -90,6 +92,34 @@ def test_a_job_that_only_reads_leaves_nothing_behind(cluster):
         assert look(cluster) == look(cluster, "touch lock; rm lock; cat starts") == ["shop"] * count
 
 
+def test_an_application_whose_data_is_deleted_after_a_look_starts_empty(cluster):
+    shop = application(cluster, "shop")
+    do(cluster, "apply", shop)
+    (await_starts(cluster, ["shop"]) / "files/starts").write_text("old\n")
+    do(cluster, "down", shop)
+    assert look(cluster) == ["old"]
+    do(cluster, "data", "delete", "shop/db.1")
+    await_(lambda: "shop" not in owners(cluster), "the data is deleted")
+    do(cluster, "apply", shop, *WAIT)
+    await_starts(cluster, ["shop"], "shop/db.1")
+
+
+def test_only_a_service_that_returns_deletes_the_unchanged_copy_of_a_service(cluster, tmp_path):
+    """A job that looks at the data is no return of the service. Its user may delete the original next."""
+    look(cluster, "echo rows > starts")
+    shop = tmp_path / "shop.yaml"
+    shop.write_text("name: shop\nservices:\n  db: {command: [sleep, '600'], data: true}\n")
+    do(cluster, "apply", str(shop), *WAIT)
+    do(cluster, "down", str(shop))
+    job = json.loads(verb(cluster, "run", "--job", "--name=db", "--data", "--json", "true").stdout)["id"]
+    await_(lambda: "has used a copy" in do(cluster, "tasks", job) or cluster.task(job)["state"] == "succeeded", "the job is decided")
+    assert "shop" in owners(cluster) and starts(folder_of(cluster)) == ["rows"]
+    do(cluster, "stop", "--wait", job)
+    assert "shop/db.1 has a copy of it" in run_alone(cluster)
+    await_(lambda: "shop" not in owners(cluster), "the copy is deleted")
+    await_starts(cluster, ["rows", "alone"])
+
+
 @pytest.mark.parametrize("change", [
     "touch new", "rm starts", "chmod +x starts", "mkdir folder",
     "cp -p starts ../time; echo SHOP > starts; touch -r ../time starts",  # only the contents differ
@@ -142,6 +172,21 @@ def test_a_renamed_application_names_the_data_that_it_does_not_get(cluster):
     assert "other data of this name exists: shop/db.1" in do(cluster, "apply", application(cluster, "store"))
     await_starts(cluster, ["store"], "store/db.1")
     assert "other data" not in do(cluster, "apply", application(cluster, "store", "    replicas: 1\n    ports: [sql]\n"))
+
+
+def test_the_given_file_is_restored_if_its_owner_has_never_had_an_heir(cluster, tmp_path):
+    shop = application(cluster, "shop")
+    do(cluster, "apply", shop)
+    await_starts(cluster, ["shop"])
+    look(cluster, "echo job > starts")  # beside the service, the job starts empty
+    do(cluster, "restart", "--wait", "shop/db")
+    do(cluster, "down", shop)
+    do(cluster, "backup", str(tmp_path / "backups"))
+    do(cluster, "data", "delete", "/db.1")
+    await_(lambda: owners(cluster) == ["shop"], "the data of the job is deleted")
+    (given,) = tmp_path.glob("backups/*/db.1.tar")
+    assert "shop+db.1.tar" in do(cluster, "data", "restore", "db.1", str(given))
+    assert starts(folder_of(cluster)) == ["job"]
 
 
 def test_a_single_job_cannot_empty_the_data_of_an_application(cluster, tmp_path):
