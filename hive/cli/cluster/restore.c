@@ -298,10 +298,11 @@ static void warn_of_left_out(const struct restore *restore)
     cJSON_ArrayForEach(entry, entries) {
         const char *name = json_text(entry, "name");
         const char *last = json_text(entry, "last_backup");
+        /* The command has the full name, since the name alone may mean an heir of this data. */
         cli_fail(
             HIVE_EXIT_OK,
-            "warning: this backup has left out %s, so it needs its old drone, or 'hive data restore'%s%s",
-            name + (*name == '/'), *last ? " with its file in " : "", last);
+            "warning: this backup has left out %s, so it needs its old drone, or 'hive data restore %s'%s%s",
+            name, name, *last ? " with its file in " : "", last);
     }
 }
 

@@ -46,6 +46,17 @@ def test_a_backup_can_leave_out_the_heir_by_its_listed_name(cluster, tmp_path):
     assert "shop" not in saved.name
 
 
+def test_the_advice_for_an_original_that_was_left_out_spares_the_heir(cluster, start_cluster, tmp_path):
+    whole = back_up(cluster, tmp_path)
+    partial = back_up(cluster, tmp_path, "--exclude=/db.1")
+    restored = start_cluster(queens=1, queen_options=["--restore", str(partial)])
+    restored.await_drones(start_drone(restored, "--name", "first"))
+    warning = do(restored, "restore", str(partial))
+    heir = folder_of(restored)
+    do(restored, *advice(warning, "restore"), str(whole / "db.1.tar"), "first")
+    assert folder_of(restored) == heir and starts(folder_of(restored, "/db.1")) == ["alone"]
+
+
 def test_the_name_alone_restores_the_rows_that_were_in_use(cluster, tmp_path):
     do(cluster, "down", application(cluster, "shop"))
     original = str(back_up(cluster, tmp_path) / "db.1.tar")
