@@ -46,8 +46,7 @@ static const cJSON *find_directory(const cJSON *directories, const char *applica
     return NULL;
 }
 
-/* Prints a note if other applications have data with the same name as that of instance `slot` of the entry.
- * An original that was left behind is not named, since its heir is. */
+/* Prints a note if other applications have data with the same name as that of instance `slot` of the entry. */
 static void report_namesakes(const char *application, const char *entry, int slot, const cJSON *directories)
 {
     char name[FSM_DATA_NAME_BYTES];
@@ -56,9 +55,8 @@ static void report_namesakes(const char *application, const char *entry, int slo
     snprintf(name, sizeof name, "%s.%d", entry, slot);
     cJSON_ArrayForEach(directory, directories) {
         const char *owner = json_text(directory, "application");
-        bool is_left =
-            hive_json_has(directory, "copied_for") || cJSON_IsTrue(hive_json_find(directory, "deleting"));
-        if (directory != own && !is_left && is_data_of(directory, owner, name))
+        bool is_deleting = cJSON_IsTrue(hive_json_find(directory, "deleting"));
+        if (directory != own && !is_deleting && is_data_of(directory, owner, name))
             hive_buffer_format(&others, "%s%s/%s", others.size ? ", " : "", owner, name);
     }
     if (others.size)

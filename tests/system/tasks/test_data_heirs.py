@@ -174,6 +174,18 @@ def test_a_renamed_application_names_the_data_that_it_does_not_get(cluster):
     assert "other data" not in do(cluster, "apply", application(cluster, "store", "    replicas: 1\n    ports: [sql]\n"))
 
 
+def test_a_job_names_the_original_while_its_own_copy_is_being_deleted(cluster):
+    shop = application(cluster, "shop")
+    do(cluster, "apply", shop)
+    await_starts(cluster, ["shop"])
+    do(cluster, "down", shop)
+    look(cluster)
+    cluster.drones[0].pause()
+    do(cluster, "data", "delete", "/db.1")
+    assert "which is new; other data of this name exists: shop/db.1" in do(cluster, "run", "--job", "--name=db", "--data", "true")
+    cluster.drones[0].resume()
+
+
 def test_the_given_file_is_restored_if_its_owner_has_never_had_an_heir(cluster, tmp_path):
     shop = application(cluster, "shop")
     do(cluster, "apply", shop)
