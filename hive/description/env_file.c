@@ -220,8 +220,8 @@ static void compare_value(const struct parser *parser)
         warn(parser, "has a '$' that is passed as it is: to expand it, set 'env_file_expand: true' or "
                      "--env-file-expand; to keep it, use single quotes");
     if (*line->start == '\'' && *env_file_ports_in_quotes(line->value).plain)
-        warn(parser, "has $PORT_NAME as a word of its own, so it is a port despite the quotes: remove them, "
-                     "or keep the text with 'env_without_ports'");
+        warn(parser, "has $PORT_NAME as a word of its own, so it is a port despite the quotes, unless "
+                     "'env_without_ports' lists it; if the port is meant, remove the quotes");
     if (has_other_escape)
         warn(parser, "has \\a, \\b, \\f, \\v or \\0, which are no escapes, unlike in Compose: write the "
                      "character itself, or \\\\ for a backslash");

@@ -261,10 +261,8 @@ static void recover(struct chaos *chaos, struct chaos_report *report, struct hiv
         hive_buffer_clear(trouble);
         hive_buffer_append_text(trouble, error.message);
     } else if (has_agreed && !has_read_all) {
-        hive_buffer_format(
-            trouble,
-            "the last write was refused, as by a full store, or not all keys could be read within %d s",
-            RECOVERY_MS / 1000);
+        hive_buffer_format(trouble, "the last write was refused, or not all keys could be read within %d s",
+                           RECOVERY_MS / 1000);
     }
     report->trouble = trouble->data;
 }
