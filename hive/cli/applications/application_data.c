@@ -46,7 +46,7 @@ static const cJSON *find_directory(const cJSON *directories, const char *applica
     return NULL;
 }
 
-/* Prints a note if other applications have data with the same name as that of instance `slot` of the entry. */
+/* Prints a note if other owners have data with the same name as that of instance `slot` of the entry. */
 static void report_namesakes(const char *application, const char *entry, int slot, const cJSON *directories)
 {
     char name[FSM_DATA_NAME_BYTES];
