@@ -10,7 +10,7 @@ import pytest
 from cluster import HIVE, PATIENCE_S, Cluster, await_, free_port
 from data_apps import MIGRATION, WAIT, application, await_starts, do, folder_of, starts
 from programs import start_drone, verb
-from releases import RELEASES, V1_1, V1_2, V1_3, each_release
+from releases import RELEASES, V1_1, V1_2, V1_3, V1_4, each_release
 
 pytestmark = [pytest.mark.slow, pytest.mark.xdist_group("upgrades")]  # beside the group "releases", which is as long
 
@@ -193,6 +193,15 @@ def test_going_back_works_while_one_queen_has_never_run_this_version(start_clust
     shop.change_drones(old)
     shop.change_queens(upgraded, old)
     shop.assert_unchanged_for(old)
+
+
+def test_going_back_to_1_4_works_after_all_nodes_have_run_this_version(start_cluster):
+    shop, old = Shop(start_cluster, V1_4), V1_4.program()
+    for program, version in (HIVE, "second"), (old, "third"):
+        shop.change_queens(shop.leader_last(), program)
+        shop.change_drones(program)
+        shop.assert_unchanged_for(program)
+        shop.deploy(version)
 
 
 def test_this_client_backs_up_and_restores_a_cluster_of_1_2(start_cluster, tmp_path):
