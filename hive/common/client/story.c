@@ -57,7 +57,7 @@ const struct hive_event *story_last_before(const struct hive_story *story, const
 
 const struct hive_event *story_end(const struct hive_story *story)
 {
-    return story->items + story->count;
+    return story->count ? story->items + story->count : story->items; /* `items` may be NULL */
 }
 
 /* ---- elections without a winner ---- */
