@@ -9,7 +9,12 @@
  * - A run changes nothing that a later run has taken over.
  * - A run makes its plan only when no earlier run is between such a check and its change.
  *
- * So the plan of the latest run stays valid. Queens that are too old for the reports list no other runs. */
+ * So the plan of the latest run stays valid. Queens that are too old for the reports list no other runs. A
+ * new leader does not know the earlier runs, so a run then compares each entry with its plan before it
+ * changes that entry. Other commands are no runs, so they stop no deploy.
+ *
+ * A running job is spared only while an earlier run waits for it. So a script that gives up on a migration
+ * that hangs can replace the migration with its next apply. */
 #include "cli/applications/runs.h"
 
 #include "base/json.h"
