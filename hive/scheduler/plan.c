@@ -91,11 +91,23 @@ static bool is_replaceable(const struct plan_service *service, const struct plan
     return is_unwanted(service, instance) && (has_room_elsewhere(service, instance) || instance->frees_room);
 }
 
-/* Returns true if stopping the instance loses nothing: its slot of data is beyond the wanted number, or it is
- * outdated and does not work. */
+/* Returns true if the instance has a slot of data that an instance which is needed more has, too. That can
+ * happen if the leader repeats a start whose outcome is unknown, and a user stops an instance meanwhile. */
+static bool is_duplicate(const struct plan_service *service, const struct plan_instance *instance)
+{
+    for (size_t i = 0; i < service->count && instance->slot; i++) {
+        const struct plan_instance *other = &service->instances[i];
+        if (other->slot == instance->slot && is_needed_less(service, instance, other))
+            return true;
+    }
+    return false;
+}
+
+/* Returns true if stopping the instance loses nothing: its slot of data is beyond the wanted number or is
+ * taken, or it is outdated and does not work. */
 static bool is_useless(const struct plan_service *service, const struct plan_instance *instance)
 {
-    if (service->has_data && instance->slot > service->replicas)
+    if (service->has_data && (instance->slot > service->replicas || is_duplicate(service, instance)))
         return true;
     return instance->is_outdated && (instance->health <= PLAN_DOWN || (instance->health == PLAN_STARTING &&
                                                                        is_replaceable(service, instance)));

@@ -89,6 +89,16 @@ TEST(without_room_an_update_stops_only_what_makes_room)
     EXPECT("stop 1", "2t", "Uof", "H");
 }
 
+TEST(of_two_instances_with_one_slot_of_data_the_one_that_waits_is_replaced)
+{
+    EXPECT("stop 2", "2d", "U1", "S1");
+    EXPECT("stop 1", "2d", "S2", "U2");
+    EXPECT("stop 2", "2d", "S1", "S1");
+    EXPECT("wait 2", "2d", "U1", "X1");
+    EXPECT("wait 2", "2d", "X1", "S1");
+    EXPECT("start 2", "2d", "U1");
+}
+
 TEST(a_broken_update_is_rolled_back_if_there_is_a_good_revision)
 {
     EXPECT("fail 2", "1ftbr", "Uo", "Db");
