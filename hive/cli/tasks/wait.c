@@ -58,7 +58,7 @@ static void show_progress(struct cli_wait *wait, const struct hive_task *service
     /* The wait for a port has a limit, and a slow start is no obstacle. */
     bool has_obstacle = *service->obstacle && strcmp(service->obstacle, "port") != 0;
     if (wait->cli->run)
-        wait->cli->run->is_stuck = has_obstacle && wait->polls >= LOOK_POLLS;
+        wait->cli->run->is_stuck = has_obstacle;
 }
 
 /* A leader of 1.0.0 reports no progress. */
