@@ -53,6 +53,7 @@ def records(lab):
     await_(lambda: {each["condition"] for each in lab.json("hive data")["directories"]} == {"current"}, "all data is found")
     data = lab.json("hive data")
     for entry in data["directories"]:
+        entry.pop("used_at_ms", None)
         if entry["name"].endswith("db.1"):
             del entry["generation"], entry["task"], entry["busy"]
             entry.pop("copy_generation", None)
