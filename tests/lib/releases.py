@@ -82,7 +82,7 @@ V1_1 = Release((1, 1, 0), "6899ac2d7ba08d4824f2d75f14245adb4b3421b3")
 V1_2 = Release((1, 2, 0), "a1da8d2dd609815caa7daa9f1f07e4e68a1ee74f")
 V1_3 = Release((1, 3, 0), "8e18b9cfb80ae4b705b9ff0ee52082c7a65fe0ad")
 V1_4 = Release((1, 4, 0), "042ccce07ade7810124abfbd50215e3f4b5c9519")
-V1_5 = Release((1, 5, 0), "8ea779d48b4e565018741a4768dbc54756a25b71")
+V1_5 = Release((1, 5, 0), "50259ceead25f3b2951b80835aa03498106047bd")
 RELEASES = [V0_3, V1_0, V1_1, V1_2, V1_3, V1_4, V1_5]
 
 
