@@ -83,7 +83,7 @@ def restore_with_surviving_drones(user, backup):
     user.shell.run("launcher stop")
     user.shell.run(user.launch_command(restore=backup.directory))
     user.shell.run("launcher stop && cd state/hive && for drone in d1 d2; do "
-                   "rm -rf $HIVE_CLUSTER/data/$drone && mv $old/data/$drone $HIVE_CLUSTER/data; done; cd ../..")
+                   "rm -rf $HIVE_CLUSTER/data/$drone && mv $old/data/$drone $HIVE_CLUSTER/data || exit; done && cd ../..")
     user.shell.run("launcher --detach --name $HIVE_CLUSTER")
     return user.shell.attempt(f"hive restore {backup.directory}")
 

@@ -32,6 +32,7 @@ def launch(user, earlier_programs):
     """Installs the earlier release, and starts a cluster of it."""
     shell, nodes = user.shell, QUEENS + DRONES
     user.not_upgraded = {"clients", *nodes}
+    user.known.has_first_drones = False  # with --bin, their data is not in the folder of the cluster, where lose_queen looks for it
     shell.define("new", shell.programs)
     shell.define("PATH", f"{shell.home}/installed:{shell.environment['PATH']}", "echo $PWD/installed:$PATH")
     shell.run(f"cp -r {shlex.quote(earlier_programs)} installed")
