@@ -64,24 +64,39 @@ static void mention_local_cluster(void)
 }
 
 /* The message of a queen may quote untrusted input, so it is escaped. */
-enum hive_exit cli_fail(enum hive_exit exit_status, const char *format, ...)
+/* Prints "hive: MESSAGE" on standard error. Returns the message as it was printed, which the caller frees. */
+__attribute__((format(printf, 1, 0))) static char *print_message(const char *format, va_list arguments)
 {
     struct hive_buffer message = {0}, line = {0};
-    va_list arguments;
-    va_start(arguments, format);
     hive_buffer_vformat(&message, format, arguments);
-    va_end(arguments);
     hive_terminal_escape(&line, message.data, message.size);
+    hive_buffer_finish(&message);
     cli_progress_clear();
     fflush(stdout);
     fprintf(stderr, "hive: %s\n", line.data);
+    return hive_buffer_take(&line);
+}
+
+void cli_notice(const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    free(print_message(format, arguments));
+    va_end(arguments);
+}
+
+enum hive_exit cli_fail(enum hive_exit exit_status, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    char *line = print_message(format, arguments);
+    va_end(arguments);
     if (exit_status != HIVE_EXIT_OK)
-        set_problem(exit_status, NULL, line.data);
+        set_problem(exit_status, NULL, line);
     if (exit_status == HIVE_EXIT_UNAVAILABLE)
         mention_local_cluster();
     is_usage_error = exit_status == HIVE_EXIT_USAGE;
-    hive_buffer_finish(&message);
-    hive_buffer_finish(&line);
+    free(line);
     return exit_status;
 }
 

@@ -203,6 +203,10 @@ void cli_pause(int pause_ms);
 
 /* ---- output ---- */
 
+/* Prints "hive: MESSAGE" on standard error. This is for progress, warnings and advice, which do not make the
+ * verb fail. */
+void cli_notice(const char *format, ...) __attribute__((format(printf, 1, 2)));
+
 /* Prints "hive: MESSAGE" on standard error and returns `exit_status`. With --json, the last error is also
  * printed as JSON at the end, unless a document follows it. */
 enum hive_exit cli_fail(enum hive_exit exit_status, const char *format, ...)

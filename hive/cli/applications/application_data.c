@@ -60,8 +60,8 @@ static void report_namesakes(const char *application, const char *entry, int slo
             hive_buffer_format(&others, "%s%s/%s", others.size ? ", " : "", owner, name);
     }
     if (others.size)
-        cli_fail(HIVE_EXIT_OK, "the data of %s is %s/%s%s; other data of this name exists: %s", entry,
-                 application, name, own ? "" : ", which is new", others.data);
+        cli_notice("the data of %s is %s/%s%s; other data of this name exists: %s", entry, application, name,
+                   own ? "" : ", which is new", others.data);
     hive_buffer_finish(&others);
 }
 
@@ -76,13 +76,11 @@ void application_report_inheritance(const char *application, const cJSON *reques
         const char *owner = "no application";
         hive_json_string(directory, "application", &owner, NULL);
         if (is_inherited(directory))
-            cli_fail(HIVE_EXIT_OK, "%s gets a copy of the data %s.%d, which belongs to %s", name, name, slot,
-                     owner);
+            cli_notice("%s gets a copy of the data %s.%d, which belongs to %s", name, name, slot, owner);
         else if (hive_json_has(directory, "copied_for"))
-            cli_fail(HIVE_EXIT_OK,
-                     "the data of %s is %s/%s.%d; %s has a copy of it, which Hive may delete if it is idle "
-                     "and unchanged",
-                     name, application, name, slot, json_text(directory, "copied_for"));
+            cli_notice("the data of %s is %s/%s.%d; %s has a copy of it, which Hive may delete if it is idle "
+                       "and unchanged",
+                       name, application, name, slot, json_text(directory, "copied_for"));
         else if (!directory || !*application)
             report_namesakes(application, name, slot, directories);
     }

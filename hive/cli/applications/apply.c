@@ -197,7 +197,7 @@ static void keep_meaning_of_ports(const cJSON *stored, const struct application_
         if (!released_variable_is_text(stored, variable, &entry->port_origins))
             continue;
         draft_set(&draft, field_find(PORT_VARIABLES_WITHOUT), variable->string, NULL);
-        cli_fail(HIVE_EXIT_OK, "%s keeps its $PORT_ as text, as in the task that exists", variable->string);
+        cli_notice("%s keeps its $PORT_ as text, as in the task that exists", variable->string);
     }
 }
 
@@ -390,8 +390,8 @@ static enum hive_exit await_successor(struct apply *apply, const char *name)
     cli.is_patient = !apply->wait.deadline_ms;
     for (int pause_ms = 0; !result && (successor = run_find_successor(&apply->run, name));) {
         if (!apply->has_met_successor)
-            cli_fail(HIVE_EXIT_OK, "a later apply of %s has begun, and its file takes precedence",
-                     apply->application.name);
+            cli_notice("a later apply of %s has begun, and its file takes precedence",
+                       apply->application.name);
         apply->has_met_successor = true;
         if (apply->run.was_stuck || run_phase_of(successor) >= RUN_DONE)
             return HIVE_EXIT_CONFLICT;
@@ -544,9 +544,8 @@ static enum hive_exit spare_job(struct apply *apply, const cJSON *task)
     struct cli cli = apply->cli;
     enum hive_exit result = HIVE_EXIT_OK;
     cli.is_patient = !apply->wait.deadline_ms;
-    cli_fail(HIVE_EXIT_OK,
-             "waiting for the running job %s, which another apply may need: 'hive stop %s' ends it now",
-             job.name, job.id);
+    cli_notice("waiting for the running job %s, which another apply may need: 'hive stop %s' ends it now",
+               job.name, job.id);
     int64_t sure_ms = hive_clock_monotonic_ms() + OTHER_RUN_MS;
     bool is_spared = true;
     for (int pause_ms = 0; is_spared && !result; pause_ms = cli_longer_pause(pause_ms)) {
@@ -589,7 +588,7 @@ static enum hive_exit await_data(const struct apply *apply, const struct applica
             result = cli_fail(HIVE_EXIT_PENDING,
                               "no drone has reported the data of the job %s yet: see 'hive data'", job->name);
         } else if (!is_explained && pause_ms == cli_longer_pause(pause_ms)) {
-            cli_fail(HIVE_EXIT_OK, "%s is waiting for the drone with its data: see 'hive data'", job->name);
+            cli_notice("%s is waiting for the drone with its data: see 'hive data'", job->name);
             is_explained = true;
         }
         cJSON_Delete(data);
@@ -764,7 +763,7 @@ static enum hive_exit take_step(struct apply *apply, size_t index)
     if (!result)
         report(apply, entry->name, step);
     else if (!apply->has_met_successor)
-        cli_fail(HIVE_EXIT_OK, "stopped at '%s': the next 'hive apply' continues there", entry->name);
+        cli_notice("stopped at '%s': the next 'hive apply' continues there", entry->name);
     return result;
 }
 

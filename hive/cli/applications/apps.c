@@ -141,8 +141,10 @@ static int add_row(struct cli_table *table, const cJSON *json, const cJSON *entr
 static enum hive_exit print(const cJSON *json)
 {
     const cJSON *tasks = hive_json_find(json, "tasks");
-    if (!tasks->child)
-        return cli_fail(HIVE_EXIT_OK, "the leader reports no application: 'hive apply' starts one");
+    if (!tasks->child) {
+        cli_notice("the leader reports no application: 'hive apply' starts one");
+        return HIVE_EXIT_OK;
+    }
     return cli_print_rows("tasks", CLI_TABLE_WITH_REASONS(columns), json, tasks, add_row);
 }
 

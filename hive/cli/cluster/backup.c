@@ -236,8 +236,8 @@ static void exclude(struct backup *backup, cJSON *entries, const char *word)
     if (found)
         leave_out(backup, entries, found, word);
     else
-        cli_fail(HIVE_EXIT_OK, "warning: --exclude %s has no effect: %s", word,
-                 *data.error.message ? data.error.message : "it is left out anyway");
+        cli_notice("warning: --exclude %s has no effect: %s", word,
+                   *data.error.message ? data.error.message : "it is left out anyway");
 }
 
 /* Records in the entry the heir for which its data was copied (see state/data.c), or "" if there is none.
@@ -257,8 +257,7 @@ static bool check_original(const struct backup *backup, cJSON *entry)
     bool is_there = *drone.id;
     hive_health_finish(&drone);
     if (!is_there)
-        cli_fail(HIVE_EXIT_OK, "warning: %s, of which %s has got a copy, is away", data.name,
-                 data.record.heir);
+        cli_notice("warning: %s, of which %s has got a copy, is away", data.name, data.record.heir);
     return is_there;
 }
 
@@ -267,7 +266,7 @@ static void advise_exclusion(const struct backup *backup, const char *drone)
 {
     char *names = cli_list_data_of_drone(&backup->cli, drone, true);
     if (names)
-        cli_fail(HIVE_EXIT_OK, "to save everything else, add --exclude %s", names);
+        cli_notice("to save everything else, add --exclude %s", names);
     free(names);
 }
 
@@ -398,7 +397,7 @@ static int save_into(struct backup *backup)
     if (!status)
         return complete(backup, number);
     hive_file_remove_tree(backup->directory, NULL);
-    cli_fail(HIVE_EXIT_OK, "no backup was added to %s", backup->folder);
+    cli_notice("no backup was added to %s", backup->folder);
     return status;
 }
 

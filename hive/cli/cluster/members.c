@@ -121,7 +121,7 @@ static enum hive_exit print_members(const cJSON *json)
         cli_print_rows("members", CLI_TABLE(columns), json, member_array(json), add_row);
     hive_json_string(json, "leader", &leader, NULL);
     if (exit_status == HIVE_EXIT_OK && !leader)
-        cli_fail(HIVE_EXIT_OK, "no leader is known, so this list may be out of date: see 'hive status'");
+        cli_notice("no leader is known, so this list may be out of date: see 'hive status'");
     return exit_status;
 }
 

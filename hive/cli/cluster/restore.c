@@ -299,8 +299,7 @@ static void warn_of_left_out(const struct restore *restore)
         const char *name = json_text(entry, "name");
         const char *last = json_text(entry, "last_backup");
         /* The command has the full name, since the name alone may mean an heir of this data. */
-        cli_fail(
-            HIVE_EXIT_OK,
+        cli_notice(
             "warning: this backup has left out %s, so it needs its old drone, or 'hive data restore %s'%s%s",
             name, name, *last ? " with its file in " : "", last);
     }
@@ -332,7 +331,7 @@ static int restore_all(struct restore *restore)
         return cli_fail(HIVE_EXIT_FAILED, "%s", error.message);
     char *other = backup_folder_describe_other_data(restore->directory);
     if (other)
-        cli_fail(HIVE_EXIT_OK, "warning: %s", other);
+        cli_notice("warning: %s", other);
     free(other);
     int status = check_cluster(restore);
     if (!status)

@@ -429,8 +429,8 @@ static enum hive_exit save_directory(const struct snapshot *snapshot, const char
     if (queen_data_load(snapshot->data_directory, true, &data, &error))
         return cli_fail(HIVE_EXIT_FAILED, "%s", error.message);
     if (data.is_end_unknown)
-        cli_fail(HIVE_EXIT_OK, "%s has no log-end: if its last writes were lost, that cannot be detected",
-                 snapshot->data_directory);
+        cli_notice("%s has no log-end: if its last writes were lost, that cannot be detected",
+                   snapshot->data_directory);
     enum hive_exit exit_status = queen_data_save(&data, path, &error)
                                      ? cli_fail(HIVE_EXIT_FAILED, "%s", error.message)
                                      : print_file(snapshot, path, "saved", &data.end);

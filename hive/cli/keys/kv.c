@@ -324,7 +324,7 @@ static void report_spared(struct del *del, const cJSON *entry)
     cli_add_bytes(lock, "key", key.data, key.size);
     cJSON_AddItemToArray(del->spared, lock);
     if (!del->cli.json && !del->cli.quiet)
-        cli_fail(HIVE_EXIT_OK, "spared %s, a lock that is held; to break it, delete it by name", key.data);
+        cli_notice("spared %s, a lock that is held; to break it, delete it by name", key.data);
     hive_buffer_finish(&key);
 }
 

@@ -226,13 +226,13 @@ static int acquire(struct lock *lock, struct key_watch *watch, bool is_patient)
                     HIVE_EXIT_UNAVAILABLE,
                     "the cluster takes more than half of --ttl to answer: choose a longer one");
             if (is_patient && ++late_answers == LATE_ANSWERS)
-                cli_fail(HIVE_EXIT_OK, "the cluster takes more than half of --ttl to answer; trying again");
+                cli_notice("the cluster takes more than half of --ttl to answer; trying again");
         } else if (is_away && !is_patient && hive_clock_boot_ms() >= give_up_ms)
             return give_up(lock, hive_clock_boot_ms() - begun_ms, &error);
         else if (!is_away && exit_status != HIVE_EXIT_CONFLICT)
             return (int)cli_fail(exit_status, "%s", error.message);
         else if (is_away && is_patient && !pause_ms)
-            cli_fail(HIVE_EXIT_OK, "trying again until there is an answer: %s", error.message);
+            cli_notice("trying again until there is an answer: %s", error.message);
         is_patient |= exit_status == HIVE_EXIT_CONFLICT && !lock->is_limited;
         await_turn(lock, watch,
                    at_most(pause_ms, lock->is_limited ? give_up_ms - hive_clock_boot_ms() : POLL_MAX_MS));
@@ -455,8 +455,7 @@ static int run_command(struct lock *lock, bool *is_lost)
     if (*is_lost)
         cli_fail(HIVE_EXIT_FAILED, "lost %s: %s was ended", lock->key, argv[0]);
     else if (!release(lock))
-        cli_fail(HIVE_EXIT_OK, "no queen has confirmed the release of %s, so it may stay taken for --ttl",
-                 lock->key);
+        cli_notice("no queen has confirmed the release of %s, so it may stay taken for --ttl", lock->key);
     free(argv);
     return *is_lost ? EXIT_LOST : WIFEXITED(status) ? WEXITSTATUS(status) : cli_ended_by(WTERMSIG(status));
 }

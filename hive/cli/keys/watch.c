@@ -227,8 +227,7 @@ static void discard_listing(struct watch *watch)
     if (!watch->is_in_middle || watch->is_over)
         return;
     watch->is_in_middle = false;
-    cli_fail(HIVE_EXIT_OK, "the listing from %s was interrupted: it starts again, with all keys",
-             watch->address);
+    cli_notice("the listing from %s was interrupted: it starts again, with all keys", watch->address);
     if (watch->cli.json) {
         cJSON *object = cJSON_CreateObject();
         cJSON_AddStringToObject(object, "event", "again");
@@ -246,8 +245,7 @@ static bool is_line(const char *name)
 static void process(struct watch *watch, const char *name, cJSON *json)
 {
     if (!strcmp(name, "too-old"))
-        cli_fail(
-            HIVE_EXIT_OK,
+        cli_notice(
             "%s does not have all changes that were requested: all current keys follow, then new changes",
             watch->address);
     if (watch->command && is_line(name))

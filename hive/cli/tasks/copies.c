@@ -173,20 +173,18 @@ static int add_sources(const struct cli *cli, cJSON *program, struct scan_reques
     if (request->is_marked)
         small = NULL;
     if (request->unlike_git && may_warn)
-        cli_fail(HIVE_EXIT_OK,
-                 "warning: %s is left out, unlike in git: its line in " IGNORE_FILE
-                 " is indented, ends with a tab or begins with ./",
-                 request->unlike_git);
+        cli_notice("warning: %s is left out, unlike in git: its line in " IGNORE_FILE
+                   " is indented, ends with a tab or begins with ./",
+                   request->unlike_git);
     const char *copied = find_link(&loaded.listing, is_copied);
     if (copied && may_warn && !request->copies_absolute_links)
-        cli_fail(HIVE_EXIT_OK, "the link %s leads out of the sent files, so its target is sent", copied);
+        cli_notice("the link %s leads out of the sent files, so its target is sent", copied);
     /* Released versions send such a link as a copy, and programs rely on that. */
     const char *link =
         small && !request->copies_absolute_links ? find_link(&loaded.listing, is_absolute) : NULL;
     if (!result && link) {
         if (may_warn)
-            cli_fail(
-                HIVE_EXIT_OK,
+            cli_notice(
                 "warning: the absolute link %s is sent as a copy only while the files are small: make it "
                 "relative to keep the copy, or add a file " IGNORE_FILE " to send the link",
                 link);

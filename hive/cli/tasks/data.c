@@ -90,7 +90,7 @@ static enum hive_exit print_data(const cJSON *json)
     const cJSON *copy;
     cJSON_ArrayForEach(copy, hive_json_find(json, "copies")) {
         if (hive_json_has(copy, "advice") && !hive_json_has(copy, "dismissed"))
-            cli_fail(HIVE_EXIT_OK, "%s", text_of(copy, "advice"));
+            cli_notice("%s", text_of(copy, "advice"));
     }
     cJSON_Delete(rows);
     return result;

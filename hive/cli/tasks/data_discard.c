@@ -77,7 +77,7 @@ static enum hive_exit check(struct data_hold *hold, const struct search *search,
     if (is_forced || is_superseded || data_record_is(copy, "abandoned"))
         return HIVE_EXIT_OK;
     if (*search->advice)
-        cli_fail(HIVE_EXIT_OK, "%s", search->advice);
+        cli_notice("%s", search->advice);
     hive_error_set(&hold->error, -EBUSY,
                    "this copy is %s, and no drone reports one that has all its data: only --force deletes it",
                    data_condition_words(copy->condition, copy->used_at_ms).text);

@@ -164,8 +164,8 @@ static enum hive_exit choose_file(const struct cli *cli, const struct data_archi
     } else if (own_entry && *data.record.application && backup_folder_find_entry(contents, plain)) {
         char *own_file = backup_folder_archive(directory, owner);
         *path = is_owners_original && !separator ? hive_strdup(own_file) : NULL;
-        cli_fail(HIVE_EXIT_OK, "%s has the files of %s, and %s those of %s: restoring the %s", archive->path,
-                 plain, own_file, owner, *path ? "latter" : "former");
+        cli_notice("%s has the files of %s, and %s those of %s: restoring the %s", archive->path, plain,
+                   own_file, owner, *path ? "latter" : "former");
         free(own_file);
     }
     cJSON_Delete(contents);

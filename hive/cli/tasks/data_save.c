@@ -156,7 +156,7 @@ static enum hive_exit await_restart(struct data_hold *hold)
                            "%s is saved, but its instance has not started again: %s%ssee 'hive tasks %s'",
                            hold->record.name, reason, *reason ? "; " : "", hold->record.task);
         else if (is_over && runs && !task.is_up)
-            cli_fail(HIVE_EXIT_OK, "%s runs again, but is not ready yet", task.id);
+            cli_notice("%s runs again, but is not ready yet", task.id);
         if (has_failed)
             cli_failure_print_output(hold->cli, task.id);
         cJSON_Delete(json);

@@ -121,10 +121,9 @@ void draft_add_used_ports(struct draft *draft, const char *text, bool may_add)
         if (is_new && may_add)
             add_to_set(draft, field_find("ports"), name);
         else if (is_new)
-            cli_fail(HIVE_EXIT_OK,
-                     "warning: $%s in a variable stays as it is, since the program has no such port: "
-                     "to get one, add '%s' to 'ports', or use --port",
-                     variable, name);
+            cli_notice("warning: $%s in a variable stays as it is, since the program has no such port: "
+                       "to get one, add '%s' to 'ports', or use --port",
+                       variable, name);
         free(variable);
     }
 }
@@ -171,7 +170,7 @@ static void warn(const char *message)
             return;
     if (printed.count < REMEMBERED_WARNINGS)
         hive_strings_append(&printed, message, strlen(message));
-    cli_fail(HIVE_EXIT_OK, "warning: %s", message);
+    cli_notice("warning: %s", message);
 }
 
 static int add_env_file(struct draft *draft, const char *name, struct hive_error *error)

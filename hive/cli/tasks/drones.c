@@ -169,8 +169,7 @@ static enum hive_exit forget(struct cli *cli, const char *word)
     free(path);
     char *names = exit_status == HIVE_EXIT_OK ? cli_list_data_of_drone(cli, address, true) : NULL;
     if (names)
-        cli_fail(
-            HIVE_EXIT_OK,
+        cli_notice(
             "warning: this leaves data without a drone: %s. Until %s returns, or 'hive data restore' puts a "
             "backup on another drone, nothing can start on it, and 'hive backup' needs --exclude %s",
             names, word, names);
@@ -321,13 +320,13 @@ static void print_changes(const struct cli *cli, const char *label, const struct
                           const struct drain *now)
 {
     if (before->is_registered && !now->is_registered)
-        cli_fail(HIVE_EXIT_OK, "%s has left the cluster or was lost in the meantime", label);
+        cli_notice("%s has left the cluster or was lost in the meantime", label);
     if (now->is_registered && now->left != before->left && !cli->json)
         printf("%d task%s left on %s\n", now->left, now->left == 1 ? "" : "s", label);
     fflush(stdout);
     bool is_wanted = strcmp(now->state, "moving") != 0 || isatty(STDERR_FILENO);
     if (is_wanted && !cli->quiet && *now->progress && strcmp(now->progress, before->progress) != 0)
-        cli_fail(HIVE_EXIT_OK, "%s", now->progress);
+        cli_notice("%s", now->progress);
 }
 
 /* Until others have run what the drone has run, for as long as in an update. Otherwise a script that restarts
@@ -375,9 +374,8 @@ static enum hive_exit drain(const struct drones *drones, const struct drone_row 
     bool is_silent = drones->undo || drones->cli.quiet;
     char *names = is_silent ? NULL : cli_list_data_of_drone(&drones->cli, drone->address, false);
     if (names)
-        cli_fail(HIVE_EXIT_OK,
-                 "this data stays on %s: %s. If the machine will not return, first use 'hive data move'",
-                 drone_label(drone->name, drone->hostname, drone->address), names);
+        cli_notice("this data stays on %s: %s. If the machine will not return, first use 'hive data move'",
+                   drone_label(drone->name, drone->hostname, drone->address), names);
     free(names);
     char *path = cli_path("/drones/", drone->address, drones->force ? "/drain?force=1" : "/drain");
     struct hive_call call = {.method = drones->undo ? "DELETE" : "POST", .path = path, .is_keyed = true};

@@ -58,7 +58,7 @@ void cli_failure_print_output(const struct cli *cli, const char *id)
     reader_take_cluster(&reader, json);
     reader_find_attempt(json, &reader);
     if (*reader.drone_name && reader_print_attempt(&brief, &task, &reader) > 0) {
-        cli_fail(HIVE_EXIT_OK, "the output of %s on %s ends with:", cli_task_name(&task), reader.drone_label);
+        cli_notice("the output of %s on %s ends with:", cli_task_name(&task), reader.drone_label);
         print_lines(&output);
     }
     cJSON_Delete(cli_swap_problem(problem));

@@ -153,8 +153,8 @@ void file_differences_list(const struct cli *cli, const cJSON *old, bool is_job,
     if (relation == FILES_TO_COMPARE)
         add_programs(cli, old, program, &found);
     if (relation == FILES_IN_EARLIER_FORM && !is_job && !cli->quiet)
-        cli_fail(HIVE_EXIT_OK, "%s, and all other modes, links and empty folders, arrive once a file changes",
-                 cli_copies_find_loss(listing)->path);
+        cli_notice("%s, and all other modes, links and empty folders, arrive once a file changes",
+                   cli_copies_find_loss(listing)->path);
     cJSON *checked = cJSON_Duplicate(program, true);
     /* If a job runs again, then with the files as they are now. */
     if (relation == FILES_SAME || (!found.count && !is_job))

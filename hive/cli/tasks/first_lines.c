@@ -61,8 +61,7 @@ void first_lines_warn(const cJSON *program)
         }
         if (!is_named || !*script->valuestring || strstr(words->child->valuestring, script->valuestring))
             continue;
-        cli_fail(
-            HIVE_EXIT_OK,
+        cli_notice(
             "warning: the first line of %s points into your folder, so it does not run from the files that "
             "are sent: use '%s %s%s' as the command",
             script->string, script->valuestring, is_python ? "-m " : "", is_python ? name : script->string);

@@ -141,9 +141,9 @@ static void explain_silence(const struct cli *cli, const struct hive_task *task)
 {
     const char *reason = *task->waiting_for ? task->waiting_for : task->detail;
     if (*reason)
-        cli_fail(HIVE_EXIT_OK, "%s has no output (%s)", task->id, reason);
+        cli_notice("%s has no output (%s)", task->id, reason);
     else if (!cli->quiet && isatty(STDERR_FILENO))
-        cli_fail(HIVE_EXIT_OK, "%s has no output%s", task->id, hive_task_is_finished(task) ? "" : " yet");
+        cli_notice("%s has no output%s", task->id, hive_task_is_finished(task) ? "" : " yet");
 }
 
 /* True if the output is to be merged, and then of which task; or if the search has failed. */
@@ -210,10 +210,9 @@ int cli_logs(const struct hive_command *command, int argc, char **argv)
         else if (exit_status == HIVE_EXIT_OK && !reader.from && !reader.errors_from)
             explain_silence(&logs.cli, &task);
         else if (task.has_lost_output)
-            cli_fail(HIVE_EXIT_OK, "%s: %s", task.id, task.detail);
+            cli_notice("%s: %s", task.id, task.detail);
         if (logs.follow && !logs.cli.quiet && task.is_instance && hive_task_is_finished(&task))
-            cli_fail(HIVE_EXIT_OK, "the instance %s has ended; 'hive tasks %s' shows its service", id,
-                     task.service);
+            cli_notice("the instance %s has ended; 'hive tasks %s' shows its service", id, task.service);
         cJSON_Delete(json);
     }
     cli_end(&logs.cli);

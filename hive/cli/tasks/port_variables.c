@@ -59,16 +59,15 @@ static void settle_variable(struct draft *draft, const cJSON *variable)
     bool is_replaced =
         strstr(ports.plain, "$PORT_") || port_variable_find_port(draft->program, ports.quoted, "");
     if (is_replaced && unplain)
-        cli_fail(
-            HIVE_EXIT_OK,
+        cli_notice(
             "warning: the $PORT_%s in %s is quoted or from the shell, but names a port of the program: if "
             "that is meant, write it without quotes; to keep the text, list %s in 'env_without_ports'",
             unplain, name, name);
     if (!is_replaced && *ports.quoted && !hive_json_has(draft->program, "ports"))
-        cli_fail(HIVE_EXIT_OK,
-                 "warning: the $PORT_ in %s stays as it is, since the program has no port: to get one, write "
-                 "it without quotes; if the text is meant, list %s in 'env_without_ports'",
-                 name, name);
+        cli_notice(
+            "warning: the $PORT_ in %s stays as it is, since the program has no port: to get one, write "
+            "it without quotes; if the text is meant, list %s in 'env_without_ports'",
+            name, name);
     if (!is_replaced)
         draft_set(draft, field_find(PORT_VARIABLES_WITHOUT), name, NULL);
 }

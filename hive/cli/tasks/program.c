@@ -203,8 +203,8 @@ static int complete_new_task(const struct run *run, struct draft *draft, struct 
         !hive_json_has(draft->request, "schedule")) {
         cJSON_AddNumberToObject(draft->request, "replicas", 1);
         if (run->wait && !run->cli.quiet)
-            cli_fail(HIVE_EXIT_OK, "--data makes this a service, which starts again whenever it ends; "
-                                   "to run a program once, add --job");
+            cli_notice("--data makes this a service, which starts again whenever it ends; "
+                       "to run a program once, add --job");
     }
     if (hive_json_has(draft->request, "container") && !hive_json_has(draft->program, "argv"))
         cJSON_AddArrayToObject(draft->program, "argv");

@@ -249,8 +249,8 @@ enum hive_exit cli_projects_send(const struct cli *cli, cJSON *request)
     const cJSON *small = cli_projects_small_files(id);
     if (has_old_nodes && small) {
         if (!cli->quiet)
-            cli_fail(HIVE_EXIT_OK, "warning: modes, links and empty folders are not kept until all nodes are "
-                                   "upgraded");
+            cli_notice("warning: modes, links and empty folders are not kept until all nodes are "
+                       "upgraded");
         cli_projects_set_small_files(program, small);
         return HIVE_EXIT_OK;
     }

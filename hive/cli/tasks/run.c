@@ -22,7 +22,7 @@ static int exit_status_of(const struct hive_task *task)
     const char *detail = task->detail;
     if (strcmp(task->state, "succeeded") == 0 && !task->has_lost_output) {
         if (*detail) /* such as a filter of its output that was stopped */
-            cli_fail(HIVE_EXIT_OK, "%s: %s", task->id, detail);
+            cli_notice("%s: %s", task->id, detail);
         return HIVE_EXIT_OK;
     }
     snprintf(plain, sizeof plain, "exit code %d", task->exit_code);
@@ -53,8 +53,7 @@ static bool warn_of_input(const struct run *run)
     if (run->pipe || run->cli.quiet || isatty(STDIN_FILENO) || ioctl(STDIN_FILENO, FIONREAD, &bytes) < 0 ||
         !bytes)
         return false;
-    cli_fail(HIVE_EXIT_OK,
-             "the program does not get this standard input: use --pipe to pass it on, or </dev/null");
+    cli_notice("the program does not get this standard input: use --pipe to pass it on, or </dev/null");
     return true;
 }
 

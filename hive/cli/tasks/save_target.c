@@ -64,7 +64,6 @@ bool save_target_is_open(const struct cli *cli, int file, const char *path)
     struct stat status;
     bool is_open = fstat(file, &status) == 0 && status.st_mode & (S_IRWXG | S_IRWXO);
     if (is_open && path && !cli->quiet)
-        cli_fail(HIVE_EXIT_OK, "warning: other users can read %s, since its file system ignores file modes",
-                 path);
+        cli_notice("warning: other users can read %s, since its file system ignores file modes", path);
     return is_open;
 }

@@ -69,8 +69,7 @@ int cli_update(const struct hive_command *command, int argc, char **argv)
         if (http_status == 422 && result == HIVE_EXIT_FAILED) { /* the key was used for another write */
             result = HIVE_EXIT_CONFLICT;                        /* scripts roll back after FAILED */
             if (!run.file) /* the request contains what the service has now */
-                cli_fail(HIVE_EXIT_OK, "if this is a repetition, %s may have changed since the first attempt",
-                         id);
+                cli_notice("if this is a repetition, %s may have changed since the first attempt", id);
         }
     }
     char key[HIVE_DIGEST_BYTES];

@@ -40,8 +40,8 @@ bool cli_task_explain(const struct hive_task *task, char explained[HIVE_ERROR_BY
     if (!*reason)
         return false;
     if (strcmp(reason, explained) != 0)
-        cli_fail(HIVE_EXIT_OK, "%s %s: %s", cli_task_name(task),
-                 task->restart_at_ms ? "has failed, and will be restarted" : "is waiting", reason);
+        cli_notice("%s %s: %s", cli_task_name(task),
+                   task->restart_at_ms ? "has failed, and will be restarted" : "is waiting", reason);
     snprintf(explained, HIVE_ERROR_BYTES, "%s", reason);
     return true;
 }
@@ -98,8 +98,8 @@ static void report_siblings(const cJSON *entries, const cJSON *chosen, const cha
             task.is_instance && strcmp(task.service, instance.service) == 0 && !hive_task_is_finished(&task);
     }
     if (count > 1)
-        cli_fail(HIVE_EXIT_OK, "this is the output of %s, one of %d instances: 'hive tasks %s' lists them",
-                 instance.id, count, name);
+        cli_notice("this is the output of %s, one of %d instances: 'hive tasks %s' lists them", instance.id,
+                   count, name);
 }
 
 /* Fails with a message if unfinished services or schedules of two applications have this name. */

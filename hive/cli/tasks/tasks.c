@@ -119,7 +119,7 @@ static enum hive_exit print_tasks_and_hint(const cJSON *json)
         }
     }
     if (what && exit_status == HIVE_EXIT_OK && isatty(STDOUT_FILENO) && isatty(STDERR_FILENO))
-        cli_fail(HIVE_EXIT_OK, "'hive tasks %s' shows why it %s", id, what);
+        cli_notice("'hive tasks %s' shows why it %s", id, what);
     return exit_status;
 }
 
@@ -260,10 +260,9 @@ static enum hive_exit release(const struct cli *cli, const char *id, int64_t *re
     *released += cli_number(json, "released");
     const char *drone;
     if (hive_json_string(json, "awaited_drone", &drone, NULL) == 0)
-        cli_fail(HIVE_EXIT_OK,
-                 "services with new data wait until all drones of the backup are back, such as %s; "
-                 "if some will not return, run 'hive data confirm'",
-                 drone);
+        cli_notice("services with new data wait until all drones of the backup are back, such as %s; "
+                   "if some will not return, run 'hive data confirm'",
+                   drone);
     cJSON_Delete(json);
     free(path);
     return exit_status;

@@ -38,7 +38,7 @@ static void print_progress(struct cli_wait *wait, const struct hive_task *servic
 {
     if (!service->has_progress || strcmp(service->progress, wait->explained) == 0)
         return;
-    cli_fail(HIVE_EXIT_OK, "%s %s: %s", cli_task_name(service), service->phase, service->progress);
+    cli_notice("%s %s: %s", cli_task_name(service), service->phase, service->progress);
     snprintf(wait->explained, sizeof wait->explained, "%s", service->progress);
 }
 
@@ -47,7 +47,7 @@ static void show_progress(struct cli_wait *wait, const struct hive_task *service
 {
     if (service->has_stopped_first && (is_in(service, "updating") || is_in(service, "rolling-back")) &&
         !wait->has_stopped_first) {
-        cli_fail(HIVE_EXIT_OK, "there is no room for a spare instance: falling back to stop-first");
+        cli_notice("there is no room for a spare instance: falling back to stop-first");
         wait->has_stopped_first = true;
     }
     bool is_notable = *service->obstacle || service->running < service->replicas ||
@@ -101,8 +101,7 @@ static bool is_settled(struct cli_wait *wait, const struct hive_task *service, e
     }
     wait->replicas = service->replicas;
     if (wait->goal == CLI_GOAL_UP && service->replicas == 0 && !wait->cli->quiet)
-        cli_fail(HIVE_EXIT_OK, "%s is scaled to 0, so no instance has tried its program",
-                 cli_task_name(service));
+        cli_notice("%s is scaled to 0, so no instance has tried its program", cli_task_name(service));
     if (!service->has_revision)
         return seems_settled(wait, service, result);
     if (strcmp(service->obstacle, "failing") == 0 || (wait->has_failed && *service->obstacle)) {
@@ -220,7 +219,7 @@ static void warn_of_ports(const struct cli *cli, const cJSON *task)
             const char *detail = json_text(warning, "detail");
             if (strcmp(json_text(warning, "type"), "unpublished") != 0 || strcmp(detail, last) == 0)
                 continue;
-            cli_fail(HIVE_EXIT_OK, "warning from %s: %s", json_text(drone, "name"), detail);
+            cli_notice("warning from %s: %s", json_text(drone, "name"), detail);
             last = detail;
         }
     }
@@ -232,8 +231,7 @@ static void warn_of_shortfall(const struct cli_wait *wait, const struct hive_tas
 {
     if (!service->is_service || !*service->shortfall || strcmp(service->shortfall, "changing") == 0)
         return;
-    cli_fail(HIVE_EXIT_OK, "warning: %s is %s: %s", cli_task_name(service), service->shortfall,
-             service->progress);
+    cli_notice("warning: %s is %s: %s", cli_task_name(service), service->shortfall, service->progress);
     if (wait->has_shortfall)
         *wait->has_shortfall = true;
 }
