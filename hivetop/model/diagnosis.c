@@ -133,15 +133,22 @@ static bool is_electing(const struct hive_health *health)
     return hive_reason_is_election_step(hive_reason_of(health));
 }
 
+/* Returns why the queen is not ready, or an empty text. */
+static const char *queen_reason(const struct summary *summary, const struct node *node)
+{
+    const struct hive_peer_health *peer = summary_peer(summary, node->address);
+    if (peer && strcmp(peer->kind, "joining") == 0)
+        return "joining";
+    if (strcmp(node->health.standing, "removed") == 0)
+        return "removed";
+    return is_electing(&node->health) ? "" : node->health.reason;
+}
+
 static void explain_queen(const struct model *model, const struct summary *summary, const struct node *node,
                           bool is_own, char *text, size_t bytes)
 {
     const struct hive_health *health = &node->health;
-    const struct hive_peer_health *peer = summary_peer(summary, node->address);
-    const char *reason = peer && strcmp(peer->kind, "joining") == 0 ? "joining"
-                         : strcmp(health->standing, "removed") == 0 ? "removed"
-                         : is_electing(health)                      ? ""
-                                                                    : health->reason;
+    const char *reason = queen_reason(summary, node);
     append_faults(model, summary, health, is_own, text, bytes);
     if (reason[0])
         format_append(text, bytes, "%s%s", text[0] ? " " : "", reason);
@@ -406,6 +413,57 @@ bool diagnosis_only_lacks_leader(const struct model *model, const struct summary
 {
     return !summary->leader && node->role == HIVE_ROLE_QUEEN && node->condition == CONDITION_UP &&
            !diagnosis_has_faults(model, node) && !has_own_problem(&node->health);
+}
+
+/* Writes from which nodes the queen is cut off, in the longest form that fits into `columns`. Drones are named
+ * only if no link to a queen is cut. Returns false if no link of the queen is cut. */
+static bool write_cut_links(const struct model *model, const struct node *queen, int columns, char *text,
+                            size_t bytes)
+{
+    char names[DIAGNOSIS_TEXT_BYTES] = "", forms[3][DIAGNOSIS_TEXT_BYTES + 16];
+    size_t named = 0, cut = 0;
+    enum hive_role role = HIVE_ROLE_QUEEN;
+    for (size_t i = 0; i < model->node_count; i++) { /* the queens come first */
+        const struct node *other = model->nodes[i];
+        if (other == queen || !quorum_is_cut(queen, other))
+            continue;
+        if (cut++ == 0)
+            role = other->role;
+        if (other->role == role)
+            format_append(names, sizeof names, "%s%s", named++ ? ", " : "", other->name);
+    }
+    if (cut == 0)
+        return false;
+    bool is_alone = cut == model->node_count - 1;
+    snprintf(forms[0], sizeof *forms, "cut off from %s", is_alone ? "all" : names);
+    snprintf(forms[1], sizeof *forms, "cut off from %zu %s%s", named, word_for(model, role),
+             named == 1 ? "" : "s");
+    snprintf(forms[2], sizeof *forms, "cut off from %zu", named);
+    const char *fitting = "cut off";
+    for (int i = 2; i >= 0; i--) {
+        if ((int)strlen(forms[i]) <= columns)
+            fitting = forms[i];
+    }
+    text[0] = '\0';
+    format_append(text, bytes, "%s", fitting);
+    return true;
+}
+
+bool diagnosis_note(const struct model *model, const struct summary *summary, const struct node *node,
+                    int columns, char *text, size_t bytes)
+{
+    if (!diagnosis_of_node(model, summary, node, text, bytes))
+        return false;
+    bool is_acted_on = node->action && !node->action_is_done;
+    if (node->role != HIVE_ROLE_QUEEN || node->condition != CONDITION_UP || is_acted_on ||
+        !write_cut_links(model, node, columns, text, bytes))
+        return true;
+    const char *reason = queen_reason(summary, node);
+    bool follows_from_cut = reason == node->health.reason && !has_own_reason(&node->health);
+    if (reason[0] && !follows_from_cut)
+        format_append(text, bytes, "; %s", reason);
+    append_warnings(&node->health, text, bytes);
+    return true;
 }
 
 /* Nodes that answer, but are not well; more than a few are counted. Without a leader, no queen is well, which

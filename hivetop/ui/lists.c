@@ -201,7 +201,7 @@ bool ui_matches_node(const struct ui *ui, const struct model *model, const struc
     char note[256];
     if (!ui->lists.find[0])
         return false;
-    diagnosis_of_node(model, summary, node, note, sizeof note);
+    diagnosis_note(model, summary, node, (int)sizeof note - 1, note, sizeof note);
     if (ui_matches(ui, node->name) || ui_matches(ui, node->address) || ui_matches(ui, note) ||
         ui_matches(ui, summary_state(summary, node)))
         return true;

@@ -7,7 +7,7 @@
 #include "views/usage.h"
 #include "views/view.h"
 
-#define WIDE_NOTE_COLUMNS 16 /* for "no link to q4,q5" */
+#define WIDE_NOTE_COLUMNS 16 /* for "cut off from all" */
 #define NAME_WIDTH        14 /* "127.0.0.1:8080"; longer names get what is left of the width */
 
 /* Fills the field with the queen's term or one of its log indexes, if the system reports that figure. */

@@ -111,7 +111,12 @@ void view_fill_round_trip(const struct view *view, const struct node *node, stru
 
 void view_fill_note(const struct view *view, const struct node *node, struct field *field)
 {
-    bool is_well = !diagnosis_of_node(view->model, &view->summary, node, field->text, sizeof field->text);
+    bool is_well;
+    if (ui_is_for_scripts(view->ui))
+        is_well = !diagnosis_of_node(view->model, &view->summary, node, field->text, sizeof field->text);
+    else
+        is_well =
+            !diagnosis_note(view->model, &view->summary, node, field->width, field->text, sizeof field->text);
     /* The second line names the node at the other end of a faulty link, and that node has the note. */
     if (!is_well && !diagnosis_is_unwell(view->model, &view->summary, node) && !ui_is_for_scripts(view->ui))
         field->text[0] = '\0';

@@ -3,23 +3,14 @@
 
 #include "unit/hivetop/fixture.h"
 
-/* Makes the node report that its link to queen `to` is cut. */
-static void cut_link(struct node *from, int to)
-{
-    struct hive_health *health = &from->health;
-    health->faults = hive_realloc(health->faults, health->fault_count + 1, sizeof *health->faults);
-    health->faults[health->fault_count] = (struct hive_fault){.cut = true};
-    fixture_address('q', to, health->faults[health->fault_count++].to);
-}
-
 /* Cuts all links between queen `number` and the other queens. */
 static void cut_off(struct model *model, int number)
 {
     for (int other = 1; other <= (int)model->queen_count; other++) {
         if (other == number)
             continue;
-        cut_link(model->nodes[number - 1], other);
-        cut_link(model->nodes[other - 1], number);
+        fixture_cut_link(model->nodes[number - 1], other);
+        fixture_cut_link(model->nodes[other - 1], number);
     }
 }
 
@@ -79,8 +70,33 @@ TEST(only_the_queen_that_is_cut_off_has_a_note_about_its_links)
 {
     cut_off(unused_model(scene), 3);
     assert_shows_at(scene, 120, 35, "q3 is cut off from the leader");
-    assert_shows_at(scene, 120, 35, "no link to q1,q2,q4,q5");
-    assert_int_equal(count_shown(scene, "no link"), 1);
+    assert_shows_at(scene, 120, 35, "cut off from 4 queens");
+    assert_int_equal(count_shown(scene, "cut off from"), 2);
+    scene->ui.is_print_out = true;
+    assert_shows_at(scene, 240, 35, "no link to q1,q2,q4,q5");
+}
+
+TEST(the_note_of_a_partition_is_one_phrase_that_fits)
+{
+    cut_off(calm_model(scene, 5, 0), 3);
+    assert_shows_at(scene, 120, 35, "cut off from all  ");
+    for (int queens = 5; queens <= 15; queens += 10) {
+        struct model *model = calm_model(scene, queens, 0);
+        for (int far = 3; far < queens; far++) {
+            snprintf(model->nodes[far]->health.reason, sizeof model->nodes[far]->health.reason,
+                     "no contact with a quorum");
+            for (int near = 1; near <= 3; near++)
+                fixture_cut_link(model->nodes[far], near);
+        }
+        assert_shows_at(scene, 120, 35, "cut off from q1, q2, q3 ");
+        for (int columns = UI_PANELS_COLUMNS_MIN; columns <= 200; columns++) {
+            const char *screen = screen_text(scene, columns, 35, false), *row = strstr(screen, "! q5 ");
+            assert_non_null(row);
+            size_t length = strcspn(row, "\n");
+            if (memchr(row, '>', length) || (strstr(screen, "NOTE") && !memmem(row, length, "cut off", 7)))
+                fail_msg("the note is not whole at %d columns:\n%s", columns, screen);
+        }
+    }
 }
 
 /* With twelve queens, "q1" is also the beginning of three other names. */
@@ -96,7 +112,7 @@ TEST(no_text_ends_in_the_middle_of_a_name_at_any_width)
         for (int rows = 12; rows <= 60; rows += 12) {
             const char *screen = screen_text(scene, columns, rows, false);
             for (const char *sign = screen; (sign = strchr(sign + 1, '>'));) {
-                cut_texts += sign[-1] == ',';
+                cut_texts += sign[-1] == ' ';
                 if (isalnum((unsigned char)sign[-1]))
                     fail_msg("a word is cut at %dx%d:\n%s", columns, rows, screen);
             }

@@ -206,6 +206,15 @@ static inline void fixture_fail(struct model *model, const char *name, int error
                            error_number == -ECONNREFUSED ? "connection refused" : "timed out after 375 ms");
 }
 
+/* Makes the node report that its link to queen `to` is cut. */
+static inline void fixture_cut_link(struct node *from, int to)
+{
+    struct hive_health *health = &from->health;
+    health->faults = hive_realloc(health->faults, health->fault_count + 1, sizeof *health->faults);
+    health->faults[health->fault_count] = (struct hive_fault){.cut = true};
+    fixture_address('q', to, health->faults[health->fault_count++].to);
+}
+
 /* ---- models of the scene, which replace the one before ---- */
 
 static inline struct model *empty_model(struct scene *scene)

@@ -154,7 +154,7 @@ TEST(notes_show_anything_unusual)
     for (size_t i = 0; i < LENGTH(notes); i++)
         assert_shows_at(scene, 360, 24, notes[i]);
     set_faults(nodes[1], faults + 2, 1);
-    assert_shows_at(scene, 240, 24, " no link to q4 disk stalled"); /* the cause first */
+    assert_shows_at(scene, 240, 24, " cut off from q1, q4; disk stalled"); /* the cause first */
     scene->ui.is_print_out = true;
     assert_shows_at(scene, 360, 24, "no link to q2,q4 delay q3 50ms lose q3 10%");
 }
