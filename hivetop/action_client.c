@@ -140,10 +140,11 @@ static void report_action(struct action_request *request, const struct result *r
                       object);
     /* Another part of the batch has failed, or a later key was refused. The events have the success. */
     bool is_warning = ui_has_status(client->ui, client->model) && client->ui->status.level >= EVENT_WARNING;
-    if (!is_warning)
-        ui_set_status(client->ui, client->model, EVENT_GOOD, "%s %s%s%s",
-                      is_of_last_batch ? client->changed : object, done, is_new ? " as " : "",
-                      is_new ? id : "");
+    if (is_warning)
+        return;
+    ui_set_status(client->ui, client->model, EVENT_GOOD, "%s %s%s%s",
+                  is_of_last_batch ? client->changed : object, done, is_new ? " as " : "", is_new ? id : "");
+    client->ui->status.repeats_event = !is_new;
 }
 
 static void report_task(struct action_client *client, const struct result *result)

@@ -342,6 +342,7 @@ int app_run_live(struct app *app, const struct app_options *options, struct hive
     struct live live = {.app = app, .is_urgent = true};
     use_config(app, options);
     app->ui.selection.awaits_leader = !app->playback.replay;
+    app->ui.is_in_sources = access("build/bin/launcher", X_OK) == 0;
     if (options->ends_cluster) {
         snprintf(app->ui.rights.own_cluster, sizeof app->ui.rights.own_cluster, "%s", app->model.cluster);
         app->ui.rights.keeps_own_data = app->model.is_kept;

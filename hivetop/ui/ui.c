@@ -35,6 +35,7 @@ static void set_status(struct status *status, const struct model *model, enum ev
 {
     vsnprintf(status->text, sizeof status->text, format, arguments);
     status->level = level;
+    status->repeats_event = false;
     status->until_ms = level == EVENT_BAD ? INT64_MAX : model->now_ms + UI_STATUS_SHOW_MS;
 }
 

@@ -90,6 +90,8 @@ struct status {
     enum event_level level;
     /* Monotonic. */
     int64_t until_ms;
+    /* The text only confirms an action that the events list, too, so a tip may replace it. */
+    bool repeats_event;
 };
 
 struct ui {
@@ -111,6 +113,8 @@ struct ui {
     int64_t habit_until_ms;
     /* The kinds of actions that the user has requested. The tips go on to the others. */
     bool has_tried[ACTION_COUNT];
+    /* The working directory has build/bin/launcher. After `make run`, the launcher is not in the PATH. */
+    bool is_in_sources;
     /* Drawn without selection and keys, for scripts; or, as an export, for people. */
     bool is_print_out, is_export;
 

@@ -1,5 +1,6 @@
 /* One notice is shown at a time, the most urgent one. The list of marked nodes or a tip is appended to
- * advice, but is not shown together with the result of a key. */
+ * advice, but is not shown together with the result of a key. A tip replaces a result that only repeats an
+ * event, so that the tour goes on without a pause. */
 #include "views/notice.h"
 
 #include "ui/raft_log.h"
@@ -53,20 +54,32 @@ struct tip {
     const char *text;
 };
 
-/* Returns the next step of the tour: an election, a restart, a write, a lost write, slow motion and a load.
- * The tour repairs each of its faults before it goes on. If no step applies, the text is NULL. */
+/* Returns true if the user has acted on a node whose answers do not show the effect yet. */
+static bool is_effect_pending(const struct model *model)
+{
+    for (size_t i = 0; i < model->node_count; i++) {
+        if (model->nodes[i]->action && model->nodes[i]->condition == CONDITION_UP)
+            return true;
+    }
+    return false;
+}
+
+/* Returns the next step of the tour: an election, a restart, a write, a lost write, slow motion, and at last
+ * the lessons. The tour repairs each of its faults before it goes on. If no step applies, the text is NULL. */
 static struct tip next_tip(const struct view *view)
 {
     const struct model *model = view->model;
     const struct node *leader = view->summary.leader, *troubled = model_node(model, view->diagnosis.node);
     const bool *has_tried = view->ui->has_tried;
     enum action_kind remedy = view->diagnosis.remedy;
+    /* A write is lost only if the links stay cut until the others have replaced their leader. */
+    bool has_leader_majority = view->summary.spare >= 0;
     bool is_well = view->diagnosis.severity == SEVERITY_WELL && view->summary.spare > 0;
     bool can_write = is_well && model_supports(model, SYSTEM_EVENTS);
     const struct tip tips[] = {
         {remedy == ACTION_RESTART && has_tried[ACTION_KILL], troubled,
          "press R to restart the node, and watch it return"},
-        {remedy == ACTION_HEAL && has_tried[ACTION_PARTITION], NULL,
+        {remedy == ACTION_HEAL && has_tried[ACTION_PARTITION] && has_leader_majority, NULL,
          "press X to heal the links, and watch the logs become equal"},
         {is_well && !has_tried[ACTION_KILL], leader, "press K to kill the leader, and watch the election"},
         {can_write && !has_tried[ACTION_WRITE], leader, "press E to send a write, and follow it"},
@@ -74,8 +87,11 @@ static struct tip next_tip(const struct view *view)
          "press | and E to lose a write at a leader that is cut off"},
         {can_write && !model->slow && !has_tried[ACTION_SLOW_DOWN], leader,
          "press W, v and E to watch a write in slow motion; W and v end that"},
-        {is_well && !model->slow && !model->load.rate && !has_tried[ACTION_LOAD_LIGHT], NULL,
-         "press O to start a load"},
+        {can_write && model->slow && has_tried[ACTION_SLOW_DOWN], leader,
+         "press v and E to watch a write in slow motion; W and v end that"},
+        {is_well && !model->slow && view->ui->is_in_sources, NULL,
+         "press q to quit, then run 'build/bin/launcher lesson' for the lessons"},
+        {is_well && !model->slow, NULL, "press q to quit, then run 'launcher lesson' for the lessons"},
         {true, NULL, NULL}};
     const struct tip *tip = tips;
     while (!tip->applies)
@@ -83,36 +99,46 @@ static struct tip next_tip(const struct view *view)
     return *tip;
 }
 
-/* Appends the next tip to the notice, if its keys would work now. The tips inject faults, so they are shown
- * only for a disposable cluster, which keeps no data and runs no programs. */
-static void write_tip(const struct view *view, struct notice *notice)
+/* Appends the next tip to the notice, if its keys would work now, and returns whether there was one. The tips
+ * inject faults, so they are shown only for a disposable cluster, which keeps no data and runs no programs. */
+static bool write_tip(const struct view *view, struct notice *notice)
 {
     const struct ui *ui = view->ui;
     const struct node *leader = view->summary.leader;
     bool is_toy = leader && leader->is_supervised && !view->model->is_kept && view->summary.running == 0;
     bool can_select = ui->selection.panel != UI_PANEL_EVENTS && !ui->lists.is_filtered;
+    if (!is_toy || !can_select || view->model->has_lesson || ui->top->screen != ui->screens[0])
+        return false;
     struct tip tip = next_tip(view);
-    if (!tip.text || !is_toy || !can_select || view->model->has_lesson || ui->top->screen != ui->screens[0])
-        return;
+    if (!tip.text || is_effect_pending(view->model))
+        return false;
     add_sentence(notice, STYLE_FOCUS, "Try it: ");
     if (tip.target && tip.target != view->selected)
         format_append(notice->text, sizeof notice->text, "select %s with the arrow keys, then ",
                       tip.target->name);
     format_append(notice->text, sizeof notice->text, "%s.", tip.text);
+    return true;
+}
+
+/* Writes the advice that the second line has no room for, and then the marked nodes or a tip. Returns true if
+ * there is a tip. */
+static bool write_advice(const struct view *view, int columns, struct notice *notice)
+{
+    const char *advice = view_alert_overflow(view, columns);
+    if (advice)
+        set(notice, STYLE_WARNING, advice);
+    return can_act(view) && !write_marks(view, notice) && write_tip(view, notice);
 }
 
 void notice_make(const struct view *view, int columns, int rows, struct notice *notice)
 {
+    const struct status *status = &view->ui->status;
+    bool has_tip = false;
     *notice = (struct notice){0};
-    if (ui_has_status(view->ui, view->model)) {
-        set(notice, view_event_styles[view->ui->status.level], view->ui->status.text);
-    } else if (rows >= ROOMY_ROWS && columns >= UI_PANELS_COLUMNS_MIN) {
-        const char *advice = view_alert_overflow(view, columns);
-        if (advice)
-            set(notice, STYLE_WARNING, advice);
-        if (can_act(view) && !write_marks(view, notice))
-            write_tip(view, notice);
-    }
+    if (rows >= ROOMY_ROWS && columns >= UI_PANELS_COLUMNS_MIN)
+        has_tip = write_advice(view, columns, notice);
+    if (ui_has_status(view->ui, view->model) && !(has_tip && status->repeats_event))
+        set(notice, view_event_styles[status->level], status->text);
     if (!notice->text[0] || rows < 2)
         return;
     int most = rows > KEPT_ROWS ? rows - KEPT_ROWS : 1;

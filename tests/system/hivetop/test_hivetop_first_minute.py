@@ -8,7 +8,7 @@ from launched import LAUNCHER
 from programs import IMPATIENT
 
 
-def test_the_leader_is_selected_and_the_result_of_a_key_replaces_the_tip(start_local, open_terminal):
+def test_the_leader_is_selected_and_the_next_tip_follows_at_once(start_local, open_terminal):
     cluster = start_local(queens=3, drones=0)
     terminal = open_terminal(cluster.environment)
     cluster.launcher("transfer", "q2")
@@ -18,13 +18,14 @@ def test_the_leader_is_selected_and_the_result_of_a_key_replaces_the_tip(start_l
     terminal.press("K")
     terminal.await_text(f"Kill {leader} ")
     terminal.press("y")
-    terminal.await_text(rf"^ {leader} killed\nK kill  R restart .* \? help  q quit$")
     terminal.await_leader_after(term)
+    # The confirmation must be gone as soon as the screen shows the state in which the next step makes sense.
+    screen = terminal.await_text(rf"(?s)leader (?!{leader})q\d, .*{leader} DOWN.*K kill  R restart").string
+    assert f"\n {leader} killed" not in screen, screen
+    terminal.await_text("Try it: press R")
     terminal.press("R")
-    terminal.await_text(f"^ {leader} restarted")
-    terminal.await_queens(3)
-    terminal.press("g")
-    await_(lambda: f"\n {leader} restarted" not in terminal.text(), "the notice is gone")
+    screen = terminal.await_text("Try it: (select .* then )?press E").string
+    assert f"\n {leader} restarted" not in screen, screen
 
 
 def follow_tip(terminal):
@@ -46,7 +47,7 @@ def test_the_tips_alone_lead_to_an_election_a_restart_a_write_and_a_lost_write(s
     terminal.type(f"{LAUNCHER} --queens 5 --drones 3 --top --election-timeout {state.election}\n")
     for sight in (
         r"(?s)DOWN.*ELECTION of term \d+: q\d won",
-        r"(?s)^ WELL.*q\d restarted",
+        r"(?s)^ WELL.*q\d was (re)?started",
         "WRITE x=1: committed",
         "WRITE x=2: (waits|outcome unknown)",
         "WRITE x=2: replaced",
@@ -59,6 +60,11 @@ def test_the_tips_alone_lead_to_an_election_a_restart_a_write_and_a_lost_write(s
     assert hive("get", screen[1], environment=state.environment).stdout.strip() == b"1"
     if columns >= 120:
         terminal.await_text(r"(^ q\d .* t\d+ x=1 .*\n){5}")
+    terminal.await_text("press W, v and E")
+    terminal.press("W")
+    terminal.await_text("press v and E")
+    terminal.press("W")
+    terminal.await_text("press q to quit, then run '(build/bin/)?launcher lesson'")
     terminal.press("q")
     terminal.await_text("y +stop it")
     terminal.press("y")

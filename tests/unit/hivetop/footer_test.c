@@ -126,16 +126,49 @@ TEST(a_tip_names_the_node_that_has_to_be_selected_first)
     assert_shows(scene, " Try it: press R");
 }
 
-TEST(a_tip_waits_until_the_result_of_the_last_key_is_gone)
+TEST(a_tip_replaces_only_a_result_that_repeats_an_event)
 {
     idle_model(scene, 5);
-    ui_set_status(&scene->ui, &scene->model, EVENT_INFO, "killing q1");
-    assert_false(has_tip(scene));
-    scene->model.now_ms += UI_STATUS_SHOW_MS;
+    ui_set_status(&scene->ui, &scene->model, EVENT_GOOD, "q1 restarted");
+    scene->ui.status.repeats_event = true;
     assert_true(has_tip(scene));
+    scene->model.is_kept = true;
+    assert_shows(scene, "q1 restarted");
+    scene->model.is_kept = false;
+    for (enum event_level level = EVENT_INFO; level <= EVENT_BAD; level++) {
+        ui_set_status(&scene->ui, &scene->model, level, "something else");
+        assert_false(has_tip(scene));
+        assert_shows(scene, "something else");
+    }
 }
 
-TEST(the_tips_end_when_all_was_tried)
+TEST(no_tip_appears_between_a_kill_and_its_effect)
+{
+    struct model *model = idle_model(scene, 5);
+    struct action kill = {.kind = ACTION_KILL, .node = "q4"};
+    scene->ui.has_tried[ACTION_KILL] = true;
+    model_take_action(model, &kill);
+    assert_false(has_tip(scene));
+    model_take_action_done(model, &kill);
+    assert_false(has_tip(scene));
+    fixture_fail(model, "q4", -ECONNREFUSED);
+    assert_shows(scene, "press R to restart");
+}
+
+TEST(the_tip_to_heal_waits_until_the_leader_that_was_cut_off_is_replaced)
+{
+    struct model *model = idle_model(scene, 5);
+    struct fixture_queen winner = {.state = HIVE_RAFT_LEADER, .term = 4}, voter = {.term = 4};
+    scene->ui.has_tried[ACTION_KILL] = scene->ui.has_tried[ACTION_PARTITION] = true;
+    for (int queen = 2; queen <= 5; queen++)
+        fixture_cut_link(model->nodes[0], queen);
+    assert_false(has_tip(scene));
+    for (int queen = 2; queen <= 5; queen++)
+        fixture_answer_queen(model, queen, 5, 1, queen == 2 ? &winner : &voter);
+    assert_shows(scene, "press X to heal");
+}
+
+TEST(the_tour_ends_with_slow_motion_and_the_lessons)
 {
     struct hive_event drop = {.kind = HIVE_EVENT_DROPPED, .node = "q2", .term = 2, .from = 5, .to = 5};
     idle_model(scene, 5);
@@ -144,9 +177,12 @@ TEST(the_tips_end_when_all_was_tried)
     model_take_story(&scene->model, fixture_node(&scene->model, "q2"), &drop, 1);
     assert_shows(scene, "Try it: press W, v and E to watch a write in slow motion; W and v end that.");
     scene->ui.has_tried[ACTION_SLOW_DOWN] = true;
-    assert_shows(scene, "Try it: press O");
-    scene->ui.has_tried[ACTION_LOAD_LIGHT] = true;
-    assert_false(has_tip(scene));
+    scene->model.slow = 20;
+    assert_shows(scene, "Try it: press v and E");
+    scene->model.slow = 0;
+    assert_shows(scene, "Try it: press q to quit, then run 'launcher lesson' for the lessons.");
+    scene->ui.is_in_sources = true;
+    assert_shows(scene, "Try it: press q to quit, then run 'build/bin/launcher lesson' for the lessons.");
 }
 
 TEST(the_second_line_offers_no_key_that_an_overlay_would_take)
