@@ -101,7 +101,7 @@ static void draw_election(const struct view *view, const void *state, struct cel
                                         [PLAYER_PLAYING] = "Space hold  , . step",
                                         [PLAYER_PAUSED] = "Space play  , . step"};
     const struct election_player *player = state;
-    view_election_screen(view, cells, view->panels.body, hints[player->state]);
+    view_election_screen(view, cells, hints[player->state]);
 }
 
 const struct screen election_screen = {

@@ -111,13 +111,17 @@ static const struct column columns[FIELDS + 1] = {
 
 _Static_assert(FIELDS <= TABLE_COLUMNS, "raise TABLE_COLUMNS");
 
+bool view_is_used_drone(const struct node *node)
+{
+    return node->health.running || node->health.done || node->health.failed;
+}
+
 bool view_is_idle_drone(const struct view *view, const struct node *node)
 {
     const struct hive_drone_health *drone = summary_drone(&view->summary, node->address);
     bool is_well = node->health.ready && !view_is_stale(node) && !(drone && drone->is_draining) &&
                    !diagnosis_is_unwell(view->model, &view->summary, node);
-    bool is_unused = !node->health.running && !node->health.done && !node->health.failed;
-    return is_well && is_unused && node != view->selected && !ui_is_marked(view->ui, node);
+    return is_well && !view_is_used_drone(node) && node != view->selected && !ui_is_marked(view->ui, node);
 }
 
 /* Draws "100 idle: d1 d2 d3 ...", with as many names as fit. A click on a name selects the drone. */

@@ -6,6 +6,7 @@
 #include <math.h>
 #include <sys/param.h>
 
+#include "model/last_election.h"
 #include "ui/raft_log.h"
 #include "views/raft_log.h"
 #include "views/ring.h"
@@ -84,6 +85,17 @@ void view_unfold_election(struct ui *ui, struct view *view)
 
 /* ---- lanes ---- */
 
+int view_find_queen(const struct model *model, const char *name)
+{
+    for (int i = 0; i < (int)model->queen_count; i++) {
+        char own[HIVE_NAME_BYTES];
+        last_election_name(model, model->nodes[i], own);
+        if (strcmp(own, name) == 0)
+            return i;
+    }
+    return -1;
+}
+
 struct sheet {
     struct cells *cells;
     struct area area;
@@ -130,9 +142,10 @@ static void draw_names(const struct sheet *sheet, const struct view *view, const
             continue;
         const char *label = lanes_label(lanes, layout, lane);
         char name[HIVE_ADDRESS_BYTES];
-        if (label > lanes->names[lane] + 1 && lane < (int)view->model->queen_count) {
-            node_short_name(view->model, view->model->nodes[lane], layout->pitch - 1,
-                            name); /* the ends of long names may be alike */
+        bool is_shortened = label > lanes->names[lane] + 1;
+        int queen = is_shortened ? view_find_queen(view->model, lanes->names[lane]) : -1;
+        if (queen >= 0) { /* the ends of long names may be alike */
+            node_short_name(view->model, view->model->nodes[queen], layout->pitch - 1, name);
             label = name;
         }
         int column = layout->lanes_column + lanes_offset(layout, lane);
@@ -194,8 +207,9 @@ static bool has_gap_before(const struct lanes *lanes, int step, int room)
     return 2 * lanes->row_count - 1 <= room || (rows <= room && !lanes->rows[step].is_answer);
 }
 
-/* Draws the queens' names, and the latest rows that fit, up to the current step. */
-static void draw_lanes(const struct view *view, struct cells *cells, struct area area)
+/* Draws the queens' names, and the latest rows that fit, up to the current step. With `has_gaps`, spare rows
+ * set the steps apart. */
+static void draw_lanes(const struct view *view, struct cells *cells, struct area area, bool has_gaps)
 {
     const struct election_view *shown = &view->election;
     const struct lanes *lanes = shown->lanes;
@@ -203,7 +217,7 @@ static void draw_lanes(const struct view *view, struct cells *cells, struct area
     int room = area.rows - 1, last = shown->begun - 1, at = 1;
     draw_names(&sheet, view, &lanes->rows[last]);
     for (int step = last < room ? 0 : last + 1 - room; step <= last; step++) {
-        if (step > 0 && has_gap_before(lanes, step, room))
+        if (has_gaps && step > 0 && has_gap_before(lanes, step, room))
             draw_lines(&sheet, at++, &lanes->rows[step - 1]);
         draw_row(&sheet, at++, &lanes->rows[step], step == last ? shown->progress : 1);
     }
@@ -240,7 +254,8 @@ void view_election(const struct view *view, struct cells *cells, struct area are
         draw_heading(view, cells, area, " REPLAY ", STYLE_TITLE_NOTE);
     else
         draw_heading(view, cells, area, tail, STYLE_DIM);
-    draw_lanes(view, cells, (struct area){area.column + 1, area.row + 1, area.columns - 1, area.rows - 1});
+    draw_lanes(view, cells, (struct area){area.column + 1, area.row + 1, area.columns - 1, area.rows - 1},
+               true);
     for (int row = 0; row < area.rows; row++)
         cells_tag(cells, area.column, area.row + row, area.columns, TAG(TAG_KEY, 'v'));
 }
@@ -284,25 +299,23 @@ static const char *note_of_present(const struct view *view)
                : "live; W shows messages in slow motion";
 }
 
-/* Returns how many of the screen's `rows` go to a diagram of `steps` steps below the picture, or 0 for
- * none. */
-static int narration_rows(int steps, int rows)
+/* Returns how many of the `rows` of the whole body the picture gets. The diagram, the notice and the load
+ * share the others, so that the picture keeps its size while they grow and shrink. */
+static int picture_rows(int rows)
 {
-    int most = rows - PICTURE_ROWS - 1, wanted = ELECTION_HEAD_ROWS + steps;
-    if (!steps || rows < 2 * NARRATION_ROWS_MIN)
-        return 0;
-    if (most > rows * 2 / 5)
-        most = rows * 2 / 5;
-    if (most < NARRATION_ROWS_MIN)
-        most = NARRATION_ROWS_MIN;
-    return wanted < most ? wanted : most;
+    if (rows < 2 * NARRATION_ROWS_MIN)
+        return rows - 1;
+    int below = MIN(rows - PICTURE_ROWS - 1, rows * 2 / 5);
+    return rows - MAX(below, NARRATION_ROWS_MIN);
 }
 
-void view_election_screen(const struct view *view, struct cells *cells, struct area area, const char *keys)
+void view_election_screen(const struct view *view, struct cells *cells, const char *keys)
 {
     const struct election_view *shown = &view->election;
     struct heading heading = {"CLUSTER", true, note_of_present(view), STYLE_DIM};
+    struct area area = view->panels.whole_body;
     char place[64];
+    area.rows = picture_rows(area.rows);
     if (area.rows < 2)
         return;
     if (shown->is_replay) {
@@ -310,20 +323,15 @@ void view_election_screen(const struct view *view, struct cells *cells, struct a
         heading.tail = place;
         heading.tail_style = STYLE_TITLE_NOTE;
     }
-    int steps = shown->lanes->row_count;
-    if (shown->write->count) /* the picture keeps its size while steps are added */
-        steps = MAX(steps, WRITE_STEPS_MIN);
-    int rows = narration_rows(steps, area.rows);
-    area.rows -= rows;
     draw_picture(view, cells, area, &heading);
-    if (!rows)
+    struct area below = view_below(view->panels.body, area.rows);
+    if (below.rows <= ELECTION_HEAD_ROWS || !shown->lanes->row_count)
         return;
-    struct area below = {area.column, area.row + area.rows, area.columns, rows};
     draw_heading(view, cells, below, keys, STYLE_KEY);
     int margin = (area.columns - NARRATION_COLUMNS - 2 * shown->lanes->count) / 2;
     if (margin < 0)
         margin = 0;
-    draw_lanes(
-        view, cells,
-        (struct area){area.column + 1 + margin, below.row + 1, area.columns - 1 - 2 * margin, rows - 1});
+    struct area lanes = {area.column + 1 + margin, below.row + 1, area.columns - 1 - 2 * margin,
+                         below.rows - 1};
+    draw_lanes(view, cells, lanes, false);
 }

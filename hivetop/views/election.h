@@ -19,12 +19,15 @@ void view_show_election(struct ui *ui, struct view *view, double position, bool 
  * steps that are due at the model's time. Call this from a layout. */
 void view_unfold_election(struct ui *ui, struct view *view);
 
+/* Returns the index of the model's queen that has this name in diagrams, or -1 if it is no member now. */
+int view_find_queen(const struct model *model, const char *name);
+
 /* Draws the main screen's panel with the diagram of the last election or write. */
 void view_election(const struct view *view, struct cells *cells, struct area area);
 /* Draws the main screen's panel with the picture of the cluster. */
 void view_cluster(const struct view *view, struct cells *cells, struct area area);
 /* Draws the screen that the key v opens: the picture of the cluster and, if there is room, the diagram below
  * it. `keys` is the hint in the diagram's heading. */
-void view_election_screen(const struct view *view, struct cells *cells, struct area area, const char *keys);
+void view_election_screen(const struct view *view, struct cells *cells, const char *keys);
 
 #endif

@@ -61,6 +61,15 @@ static int count_idle_drones(const struct view *view)
     return count;
 }
 
+static bool has_used_drones(const struct model *model)
+{
+    for (size_t i = model->queen_count; i < model->node_count; i++) {
+        if (view_is_used_drone(model->nodes[i]))
+            return true;
+    }
+    return false;
+}
+
 static void drop_idle_drones(struct view *view)
 {
     struct rows *rows = &view->rows[UI_PANEL_DRONES];
@@ -80,13 +89,19 @@ static bool has_commits(const struct model *model, const struct ui *ui)
     return model->load.rate > 0 || commits >= (ui_is_for_scripts(ui) ? SCRIPT_COMMITS_MIN : COMMITS_MIN);
 }
 
+/* Returns true if the queens report the terms of their logs. While they start, their logs are still empty, but
+ * the panel gets its place, so that the picture below it need not move. */
 static bool has_terms(const struct model *model)
 {
+    bool has_entries = false, is_any_alive = false;
     for (size_t i = 0; i < model->queen_count; i++) {
-        if (model->nodes[i]->report.log_terms[0])
+        const struct node *queen = model->nodes[i];
+        if (queen->report.log_terms[0])
             return true;
+        has_entries |= queen->health.log_last > 0;
+        is_any_alive |= queen->condition <= CONDITION_UP;
     }
-    return false;
+    return is_any_alive && !has_entries && model_supports(model, SYSTEM_LOG_VIEW);
 }
 
 static bool may_have_tasks(const struct view *view)
@@ -115,6 +130,7 @@ static void place_panels(const struct view *view, struct ui *ui, int columns, in
         .has_cluster = !ui_is_for_scripts(ui),
         .has_log = has_terms(model) && !ui_is_for_scripts(ui),
         .idle_drones = count_idle_drones(view),
+        .has_used_drones = has_used_drones(model),
         .has_load = model->load.rate > 0,
         .notice_rows = notice_rows,
         .has_footer = !ui->is_print_out,

@@ -17,6 +17,8 @@ struct panels {
     struct area alert;
     /* For the screen itself. Those that are based on the main screen divide it into the following. */
     struct area body;
+    /* The body together with the rows of the notice and the load. It changes only with the window. */
+    struct area whole_body;
     struct area queens;
     struct area drones;
     bool has_drones_in_line;
@@ -52,6 +54,8 @@ struct panels_content {
     bool has_messages, has_tasks, has_load, has_commits, has_cluster, has_log;
     /* Those that can share one line. */
     int idle_drones;
+    /* Some drone has had a task. */
+    bool has_used_drones;
     /* With all steps, and with the essential ones; 0: there is no election. */
     int election_rows, election_rows_min;
     /* It may take rows from the nodes and the events. */

@@ -1,6 +1,9 @@
 /* Divides the main screen into panels. They get room in the order of their importance: the header, the
  * cluster's status, the queens and the footer; then the drones, the election and the events. If there is not
- * enough room, the last of them are left out. */
+ * enough room, the last of them are left out.
+ *
+ * A large screen also has a stage: the election beside the picture of the cluster. People follow small arrows
+ * in that picture, so the stage has a fixed place, and the panels above and below it get what is left. */
 #include <sys/param.h>
 
 #include "views/layout.h"
@@ -25,6 +28,7 @@
 #define LANES_MIN          5 /* fewer lanes get as much width as this many */
 #define COLUMN_GAP         2
 #define NOTICE_ROWS        1 /* the height that a notice rarely exceeds */
+#define LOAD_ROWS          1
 #define COMMITS_ROWS       4
 #define COMMITS_ROWS_MIN   3 /* beside the Raft logs */
 
@@ -134,45 +138,29 @@ static void make_side(struct area *below, const struct panels_content *content, 
     panels->messages = right;
 }
 
-/* Places the election and the picture of the cluster side by side at the top of `below`, and removes their
- * rows from `below`. Returns false if there is no picture, or no room for it. */
-static bool make_stage(struct area *below, const struct panels_content *content, int gap,
-                       struct panels *panels)
+/* Places the tasks or the messages at the right of `area`, and the events in the rest. */
+static void make_lists(struct area area, const struct panels_content *content, struct panels *panels)
 {
-    int left = left_columns(below->columns, content);
-    int right = below->columns - left - COLUMN_GAP, lists = content->has_tasks ? LISTS_ROWS : EVENTS_ROWS - 1;
-    int rows = MIN(below->rows - gap - lists, MAX(below->rows * 2 / 3, STAGE_ROWS));
-    if (panels->log.rows && below->rows - gap - EVENTS_ROWS_MIN >= STAGE_ROWS_MIN)
-        rows = MAX(rows, STAGE_ROWS_MIN); /* a notice takes its rows from the lists */
-    if (!content->has_cluster || rows < STAGE_ROWS_MIN ||
-        left < LANES_COLUMNS + LANE_COLUMNS * content->queens || !ring_fits(content->queens, right, rows - 1))
-        return false;
-    struct area stage = take_rows(below, MIN(rows, STAGE_ROWS_MIN / 2 + 4 * content->queens), gap);
-    panels->cluster = content->election_rows ? take_right(&stage, left) : stage;
-    if (content->election_rows)
-        panels->election = stage;
-    return true;
+    if (content->has_tasks)
+        panels->tasks = take_right(&area, area.columns / 2);
+    else if (content->has_messages && !content->has_details)
+        panels->messages = take_right(&area, left_columns(area.columns, content));
+    panels->events = area;
 }
 
-/* Lays out the panels below the lists of nodes on a wide screen. */
+/* Lays out the panels below the lists of nodes on a wide screen that has no stage. */
 static void make_wide(struct area below, const struct panels_content *content, int gap, struct panels *panels)
 {
     if (content->has_details)
         make_side(&below, content, panels);
     int kept = gap + (content->has_tasks ? LISTS_ROWS : EVENTS_ROWS_MIN) * (content->has_details ? 2 : 1);
-    if (content->has_details || !make_stage(&below, content, gap, panels))
-        panels->election = take_rows(&below, election_rows(content, below.rows, kept), gap);
-    int left = left_columns(below.columns, content);
+    panels->election = take_rows(&below, election_rows(content, below.rows, kept), gap);
     if (content->has_tasks && content->has_details) {
         panels->events = take_rows(&below, (below.rows - gap) / 2, gap);
         panels->tasks = below;
         return;
     }
-    if (content->has_tasks)
-        panels->tasks = take_right(&below, below.columns / 2);
-    else if (content->has_messages && !content->has_details)
-        panels->messages = take_right(&below, left);
-    panels->events = below;
+    make_lists(below, content, panels);
 }
 
 /* Places the panel of commits at the right of the drones, or in their place if the system has no drones. */
@@ -248,9 +236,26 @@ static void make_body(struct area body, const struct panels_content *content, bo
     make_below(below, content, is_wide, gap, panels);
 }
 
+/* Places the Raft logs at the left of `area`, and the drones above the commits at its right. The commits are
+ * left out if the drones leave no room for them. */
+static void make_log_beside_drones(struct area area, const struct panels_content *content,
+                                   struct panels *panels)
+{
+    int drones = MIN(drone_rows(content), area.rows), most = left_columns(area.columns, content);
+    bool has_commits = content->has_commits && drones + COMMITS_ROWS_MIN <= area.rows;
+    bool has_drone_table = content->idle_drones < content->drones;
+    panels->log = area;
+    if (drones == 0 && !has_commits)
+        return;
+    struct area side = take_right(&panels->log, has_drone_table ? area.columns - most : most);
+    panels->drones = (struct area){side.column, side.row, side.columns, drones};
+    if (has_commits)
+        panels->commits = view_below(side, drones);
+}
+
 /* Lays out the body as make_body does, and adds the panel of Raft logs: below the drones or, on a wide
- * screen, at the left of the drones and the commits. Returns false and changes nothing if the election, its
- * picture or the events would lack room. The notice does not count for that, since it comes and goes. */
+ * screen, at the left of the drones and the commits. Returns false and changes nothing if the election or the
+ * events would lack room. The notice does not count for that, since it comes and goes. */
 static bool make_with_log(struct area body, const struct panels_content *content, bool is_wide,
                           struct panels *panels)
 {
@@ -266,15 +271,111 @@ static bool make_with_log(struct area body, const struct panels_content *content
         return false;
     panels->queens = (struct area){body.column, body.row + gap, body.columns, queens};
     struct area side = {body.column, body.row + queens + 2 * gap, body.columns, middle};
-    int most = left_columns(side.columns, content);
-    bool has_drone_table = content->idle_drones < content->drones;
-    panels->log = is_wide ? side : view_below(side, drones ? drones + gap : 0);
-    if (is_wide && drones + commits > 0)
-        side = take_right(&panels->log, has_drone_table ? side.columns - most : most);
-    panels->drones = (struct area){side.column, side.row, side.columns, drones};
-    if (commits)
-        panels->commits = view_below(side, drones);
+    if (is_wide) {
+        make_log_beside_drones(side, content, panels);
+    } else {
+        panels->drones = (struct area){side.column, side.row, side.columns, drones};
+        panels->log = view_below(side, drones ? drones + gap : 0);
+    }
     make_below(below, content, is_wide, gap, panels);
+    return true;
+}
+
+/* ---- the stage ---- */
+
+/* The fixed rows of a screen with a stage, from top to bottom. The events get the rows below them. */
+struct stage_plan {
+    struct area queens;
+    /* For the Raft logs, the drones and the commits. */
+    struct area middle;
+    struct area stage;
+    int gap;
+    bool has_log;
+};
+
+/* Divides `body`, which includes the rows of the notice and the load. Returns false if it is too low for a
+ * stage. The plan must not depend on anything that changes while the members stay the same. So it reserves
+ * rows for drones that are still idle, for the commits, and for the notice and the load. */
+static bool plan_stage(struct area body, const struct panels_content *content, bool has_log,
+                       struct stage_plan *plan)
+{
+    int gap = body.rows >= (has_log ? LOG_AIRY_ROWS : AIRY_ROWS) - 3;
+    int queens = 1 + content->queens, drones = !content->lacks_drones + content->drones;
+    int least = has_log ? 1 + queens : MIN(drones, PANEL_ROWS), wanted = 0;
+    if (drones > 0)
+        wanted = has_log ? drones + COMMITS_ROWS_MIN : MAX(drones, COMMITS_ROWS);
+    int gaps = (least > 0 ? 4 : 3) * gap;
+    int spare = body.rows - queens - STAGE_ROWS_MIN - EVENTS_ROWS_MIN - NOTICE_ROWS - LOAD_ROWS - gaps;
+    if (spare < least)
+        return false;
+    struct area rest = view_below(body, gap);
+    *plan = (struct stage_plan){.gap = gap, .has_log = has_log};
+    plan->queens = take_rows(&rest, queens, gap);
+    plan->middle = take_rows(&rest, MAX(least, MIN(wanted, MIN(spare, body.rows / 4))), gap);
+    int rows = MIN(rest.rows - gap - LISTS_ROWS, MAX(rest.rows * 2 / 3, STAGE_ROWS));
+    int most = STAGE_ROWS_MIN / 2 + 4 * content->queens;
+    plan->stage = take_rows(&rest, MIN(MAX(rows, STAGE_ROWS_MIN), most), gap);
+    return true;
+}
+
+/* Places the panels between the queens and the stage. */
+static void make_middle(const struct stage_plan *plan, const struct panels_content *content,
+                        struct panels *panels)
+{
+    if (plan->has_log) {
+        make_log_beside_drones(plan->middle, content, panels);
+        return;
+    }
+    panels->drones = plan->middle;
+    if (content->has_commits && plan->middle.rows >= COMMITS_ROWS_MIN)
+        make_commits(content, panels);
+    panels->drones.rows = MIN(drone_rows(content), plan->middle.rows);
+}
+
+/* Places the panels below the stage, in `area`. Commits that had no room above the stage may go here. As long
+ * as there is no election, the events also take its place. */
+static void make_below_stage(struct area area, const struct panels_content *content, struct panels *panels)
+{
+    if (area.rows < PANEL_ROWS)
+        area.rows = 0;
+    make_lists(area, content, panels);
+    bool lacks_commits = content->has_commits && panels->commits.rows == 0;
+    if (lacks_commits && !content->has_tasks && area.rows >= COMMITS_ROWS_MIN) {
+        panels->events = area;
+        panels->commits = take_right(&panels->events, panels->election.columns);
+        panels->messages = (struct area){0};
+    }
+    if (content->election_rows > 0)
+        return;
+    panels->events.columns = MIN(panels->events.columns, panels->election.columns);
+    panels->events.row = panels->election.row;
+    panels->events.rows = area.row + area.rows - panels->election.row;
+    panels->election = (struct area){0};
+}
+
+/* Lays out a wide screen with a stage. Returns false and changes nothing if there is no room for a stage, or
+ * if drones that work or are selected need its rows. */
+static bool make_with_stage(const struct panels_content *content, struct panels *panels)
+{
+    struct area body = panels->whole_body;
+    struct stage_plan plan;
+    bool has_room = content->has_log && plan_stage(body, content, true, &plan);
+    if (!has_room && !plan_stage(body, content, false, &plan))
+        return false;
+    struct area election = plan.stage;
+    struct area cluster = take_right(&election, left_columns(body.columns, content));
+    if (election.columns < LANES_COLUMNS + LANE_COLUMNS * content->queens ||
+        !ring_fits(content->queens, cluster.columns, cluster.rows - 1))
+        return false;
+    bool are_drones_watched = content->has_used_drones || content->drones_first;
+    if (are_drones_watched && drone_rows(content) > plan.middle.rows)
+        return false;
+    panels->queens = plan.queens;
+    panels->election = election;
+    panels->cluster = cluster;
+    make_middle(&plan, content, panels);
+    int rows_above = plan.stage.row + plan.stage.rows + plan.gap - body.row;
+    make_below_stage(view_below(panels->body, rows_above), content, panels);
     return true;
 }
 
@@ -291,15 +392,19 @@ void panels_make(int columns, int rows, const struct panels_content *content, st
     panels->footer = panels->prompt =
         (struct area){0, rows - content->has_footer, columns, content->has_footer};
     struct area body = {0, 2, columns, rows - 2 - content->has_footer};
+    panels->whole_body = body;
     if (content->has_load && body.rows - content->notice_rows > 2 * PANEL_ROWS) {
-        body.rows--;
-        panels->load = (struct area){0, body.row + body.rows, columns, 1};
+        body.rows -= LOAD_ROWS;
+        panels->load = (struct area){0, body.row + body.rows, columns, LOAD_ROWS};
     }
     body.rows -= content->notice_rows;
     panels->notice = (struct area){0, body.row + body.rows, columns, content->notice_rows};
     panels->body = body;
     bool is_full = rows >= FULL_ROWS - !content->has_footer, is_wide = columns >= UI_WIDE_COLUMNS;
     panels->has_drones_in_line = content->idle_drones > 1 && !(content->has_details && !is_wide);
+    bool wants_stage = content->has_cluster && is_wide && !content->has_details && !content->has_all_events;
+    if (wants_stage && make_with_stage(content, panels))
+        return;
     if (content->has_all_events)
         panels->events = body;
     else if (content->has_details && !is_wide)

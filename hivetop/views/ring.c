@@ -295,7 +295,7 @@ static void draw_partition(const struct canvas *canvas)
     for (int side = 0; side < 2; side++) {
         char text[64];
         lanes_set nodes = side ? canvas->right : ~canvas->right;
-        int reached = ring_count_running(ring, ring_largest_group(ring, nodes));
+        int reached = ring_count_connected(ring, nodes);
         bool has_majority = reached >= ring->needed;
         area = canvas->sides[side];
         snprintf(text, sizeof text, "%d of %d: %s majority", reached, ring->count,
@@ -445,8 +445,7 @@ void ring_draw(const struct ring *ring, struct cells *cells, struct area area)
     struct canvas canvas = {.ring = ring, .cells = cells, .area = area};
     if (!ring->count || area.rows < 1)
         return;
-    lanes_set largest = ring_largest_group(ring, UINT64_MAX),
-              others = ~largest & UINT64_MAX >> (64 - ring->count);
+    lanes_set largest = ring_largest_group(ring), others = ~largest & UINT64_MAX >> (64 - ring->count);
     canvas.right = others & LANES_BIT(0) ? largest : others; /* the first queen stays at the left */
     if (canvas.right && !place(&canvas, ring->count))
         canvas.right = 0;

@@ -57,12 +57,13 @@ void ring_of_step(struct ring *ring, const struct view *view);
 /* Fills a zeroed `ring` with the state of the queens at the step of the write that the view shows. */
 void ring_of_write_step(struct ring *ring, const struct view *view);
 
-/* Returns the connected group among `nodes` that has the most running queens. Queens are connected if working
- * links join them, directly or through other queens. */
-lanes_set ring_largest_group(const struct ring *ring, lanes_set nodes);
+/* Returns the largest group of connected queens. Queens are connected if working links join them, directly or
+ * through running queens. Those that are down or paused count, too, so that a kill moves no queen to the
+ * other side of the picture. */
+lanes_set ring_largest_group(const struct ring *ring);
 
-/* Returns the number of queens in `nodes` that are neither down nor paused. */
-int ring_count_running(const struct ring *ring, lanes_set nodes);
+/* Returns the largest number of queens in `nodes` that are connected, and neither down nor paused. */
+int ring_count_connected(const struct ring *ring, lanes_set nodes);
 
 /* Returns true if the queens' timers and messages are known for the moment that is shown. */
 bool ring_has_motion(const struct view *view);

@@ -1,6 +1,7 @@
 /* Decides what the picture of the cluster shows. The position of a live message can be computed from the time
  * at which it was sent, because slow motion gives all messages the same travel time. */
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "model/last_election.h"
 #include "ui/raft_log.h"
@@ -39,15 +40,15 @@ static void add_message(struct ring *ring, int from, int to, double part, const 
             (struct ring_message){from, to, part, look->label, look->style};
 }
 
-/* Links the ring's node `at` to the model's queen with the same index: the node shows that queen's selection
+/* Links a node of the ring to the model's queen with the index `at`: the node shows that queen's selection
  * and mark, and a click on it selects the queen. */
-static void connect_to_keys(struct ring *ring, const struct view *view, int at)
+static void connect_to_keys(struct ring_node *node, const struct view *view, int at)
 {
-    if (at >= (int)view->model->queen_count || view->ui->is_print_out)
+    if (view->ui->is_print_out)
         return;
-    ring->nodes[at].is_selected = view->model->nodes[at] == view->selected;
-    ring->nodes[at].is_marked = ui_is_marked(view->ui, view->model->nodes[at]);
-    ring->nodes[at].tag = TAG(TAG_NODE, at);
+    node->is_selected = view->model->nodes[at] == view->selected;
+    node->is_marked = ui_is_marked(view->ui, view->model->nodes[at]);
+    node->tag = TAG(TAG_NODE, at);
 }
 
 /* Marks the queens that have the write's entry after `step`, and those that know that it is committed. */
@@ -62,34 +63,48 @@ static void show_holders(struct ring *ring, const struct write_diagram *write, c
 
 /* ---- partitions ---- */
 
-int ring_count_running(const struct ring *ring, lanes_set nodes)
+static bool is_running(const struct ring_node *node)
+{
+    return !node->is_down && node->style != STYLE_PAUSED;
+}
+
+static int count_running(const struct ring *ring, lanes_set nodes)
 {
     int count = 0;
     for (int i = 0; i < ring->count; i++)
-        count += nodes & LANES_BIT(i) && !ring->nodes[i].is_down && ring->nodes[i].style != STYLE_PAUSED;
+        count += nodes & LANES_BIT(i) && is_running(&ring->nodes[i]);
     return count;
 }
 
 /* Returns the queens that `first` reaches over working links, directly or through others. A queen that is
- * down belongs to the group, but connects no others to it. */
+ * down or paused belongs to the group, but connects no others to it. */
 static lanes_set group_of(const struct ring *ring, int first)
 {
     lanes_set group = LANES_BIT(first), before = 0;
     while (group != before) {
         before = group;
         for (int i = 0; i < ring->count; i++)
-            if (group & LANES_BIT(i) && !ring->nodes[i].is_down)
+            if (group & LANES_BIT(i) && is_running(&ring->nodes[i]))
                 group |= ~ring->nodes[i].cuts;
     }
     return group & UINT64_MAX >> (64 - ring->count);
 }
 
-lanes_set ring_largest_group(const struct ring *ring, lanes_set nodes)
+int ring_count_connected(const struct ring *ring, lanes_set nodes)
+{
+    int most = 0;
+    for (int i = 0; i < ring->count; i++)
+        if (nodes & LANES_BIT(i))
+            most = MAX(most, count_running(ring, group_of(ring, i) & nodes));
+    return most;
+}
+
+lanes_set ring_largest_group(const struct ring *ring)
 {
     lanes_set largest = 0;
     for (int i = 0; i < ring->count; i++) {
-        lanes_set group = nodes & LANES_BIT(i) && !ring->nodes[i].is_down ? group_of(ring, i) & nodes : 0;
-        if (!largest || ring_count_running(ring, group) > ring_count_running(ring, largest))
+        lanes_set group = is_running(&ring->nodes[i]) ? group_of(ring, i) : 0;
+        if (lanes_size(group) > lanes_size(largest))
             largest = group;
     }
     return largest;
@@ -211,7 +226,7 @@ void ring_of_present(struct ring *ring, const struct view *view)
                                    .style = view_style(queen),
                                    .is_down = queen->condition == CONDITION_DOWN};
         last_election_name(model, queen, node->name);
-        connect_to_keys(ring, view, i);
+        connect_to_keys(node, view, i);
         add_relations(ring, model, i);
         if (queen->condition != CONDITION_UP) /* its delayed messages have not left its process */
             continue;
@@ -299,7 +314,9 @@ static void add_followers(struct ring *ring, const struct view *view, uint64_t t
     for (int i = 0; i < ring->count; i++) {
         memcpy(ring->nodes[i].name, view->election.lanes->names[i], HIVE_NAME_BYTES);
         set_role(&ring->nodes[i], "follower", STYLE_NORMAL, term);
-        connect_to_keys(ring, view, i);
+        int at = view_find_queen(view->model, ring->nodes[i].name);
+        if (at >= 0)
+            connect_to_keys(&ring->nodes[i], view, at);
     }
 }
 

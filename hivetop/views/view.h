@@ -77,6 +77,8 @@ void view_queens(const struct view *view, struct cells *cells, struct area area)
 void view_commits(const struct view *view, struct cells *cells, struct area area);
 /* With `has_drones_in_line`, the idle drones have no rows, and share the last line. */
 void view_drones(const struct view *view, struct cells *cells, struct area area);
+/* Returns true if the drone has had a task. */
+bool view_is_used_drone(const struct node *node);
 /* The drone is well and has never had a task, so it can share one line with others like it. A drone that is
  * idle between two tasks keeps its row: otherwise, the panels would move all the time. */
 bool view_is_idle_drone(const struct view *view, const struct node *node);
