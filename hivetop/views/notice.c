@@ -65,7 +65,8 @@ static bool is_effect_pending(const struct model *model)
 }
 
 /* Returns the next step of the tour: an election, a restart, a write, a lost write, slow motion, and at last
- * the lessons. The tour repairs each of its faults before it goes on. If no step applies, the text is NULL. */
+ * the lessons. The tour repairs each of its faults before it goes on. The text is NULL if no step
+ * applies. */
 static struct tip next_tip(const struct view *view)
 {
     const struct model *model = view->model;
@@ -100,7 +101,8 @@ static struct tip next_tip(const struct view *view)
 }
 
 /* Appends the next tip to the notice, if its keys would work now, and returns whether there was one. The tips
- * inject faults, so they are shown only for a disposable cluster, which keeps no data and runs no programs. */
+ * inject faults, so they are shown only for a disposable cluster, which keeps no data and runs no
+ * programs. */
 static bool write_tip(const struct view *view, struct notice *notice)
 {
     const struct ui *ui = view->ui;

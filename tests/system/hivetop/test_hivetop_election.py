@@ -259,7 +259,7 @@ def test_the_entry_travels_in_slow_motion(state, open_terminal):
     terminal, leader, _ = watch_leader(state, open_terminal)
     terminal.select(leader)
     terminal.press("W")
-    terminal.await_text("slowed down")
+    terminal.await_text("SLOW x20")
     terminal.press("v")
     terminal.await_text("CLUSTER .* live")
 

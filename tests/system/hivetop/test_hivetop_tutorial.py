@@ -78,7 +78,7 @@ def test_the_keys_of_the_tutorial_do_what_it_says(state, open_terminal):
     press("r", "QUEENS 4/5")
     press("X", f"{name} replaces x={value}", "Nobody was lied to", "^ WELL")
 
-    press("W", "slowed down")
+    press("W", "SLOW x20")
     press("v", "CLUSTER .* live")
     press("E", f"x={value + 1} committed")
     press("W", "normal speed")

@@ -2,7 +2,7 @@
 
 import re
 
-from cluster import hive
+from cluster import await_, hive
 from launched import LAUNCHER
 from processes import is_alive
 
@@ -18,12 +18,12 @@ def test_start_kill_election_restart_and_stop(state, open_terminal):
     terminal.press("K")
     killed = terminal.await_text(r"Kill (q\d)")[1]
     terminal.press("y")
-    terminal.await_text(f"^ {killed} killed")
-    assert not is_alive(pids[killed])
+    terminal.await_text(f"{killed} DOWN")
+    await_(lambda: not is_alive(pids[killed]), f"{killed} has ended")
     if (leader := terminal.leader()) is None or leader[0] == killed:
         terminal.await_leader_after(term)
     terminal.press("R")
-    terminal.await_text(f"^ {killed} restarted")
+    terminal.await_text(f"{killed} is up again")
     terminal.await_queens(5)
 
     run = hive("run", "--wait", "--", "echo", "on a drone", environment=state.environment)
