@@ -6,9 +6,8 @@
 
 #include "hive/tls.h"
 
-/* TLS 1.2 without the modes that are known to be weak. With TLS 1.3, anybody who reaches the port can send
- * messages after the handshake: GnuTLS keeps up to 16 MB of an unfinished one, and never returns from an
- * empty record (_gnutls_parse_record_buffered_msgs, in 3.7.9 and still in 3.8.13). */
+/* TLS 1.2 without the modes that are known to be weak. TLS 1.3 is off, because a bug in GnuTLS (in 3.7.9,
+ * and still in 3.8.13) would let any client stop a node. */
 #define TLS_PRIORITIES "SECURE128:-VERS-ALL:+VERS-TLS1.2:-RSA:%SERVER_PRECEDENCE"
 
 /* The certificates that hive_tls_use has read last. A connection keeps the certificates that were in use when
