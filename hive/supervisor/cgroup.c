@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/spawn.h"
 #include "hive/buffer.h"
 #include "hive/file.h"
 #include "hive/memory.h"
@@ -19,6 +20,9 @@
 #define CPU_PERIOD_US 100000
 #define CPU_LEAST_US  1000 /* the kernel refuses less */
 #define REMOVE_TRIES  100  /* every 10 ms: the kernel needs a moment for killed processes */
+
+/* The first version of systemd that knows DelegateSubgroup. */
+#define SUBGROUP_SYSTEMD 254
 
 static int write_file(const char *group, const char *name, const char *text)
 {
@@ -89,6 +93,37 @@ static bool is_service(void)
     return pid && strtol(pid, NULL, 10) == getpid();
 }
 
+/* Returns the version of the installed systemd, or 0 if it is unknown. */
+static int find_systemd_version(void)
+{
+    char *argv[] = {(char[]){"systemctl"}, (char[]){"--version"}, NULL};
+    struct spawn spawn = {
+        .argv = argv, .searches_path = true, .streams = {SPAWN_NULL, SPAWN_CAPTURE, SPAWN_NULL}};
+    struct hive_buffer output = {0};
+    int version = 0;
+    if (spawn_run(&spawn, &output, NULL) != 0 || !output.size ||
+        sscanf(output.data, "systemd %d", &version) != 1)
+        version = 0;
+    hive_buffer_finish(&output);
+    return version;
+}
+
+/* Explains why systemd has not started this service in the subgroup OWN_GROUP. */
+static void explain_missing_subgroup(struct hive_error *error)
+{
+    int version = find_systemd_version();
+    if (!version)
+        hive_error_set(error, -EPERM,
+                       "the drone needs systemd %d or newer, and DelegateSubgroup=%s in its unit",
+                       SUBGROUP_SYSTEMD, OWN_GROUP);
+    else if (version < SUBGROUP_SYSTEMD)
+        hive_error_set(error, -EPERM, "systemd %d is older than %d, and ignores DelegateSubgroup=%s", version,
+                       SUBGROUP_SYSTEMD, OWN_GROUP);
+    else
+        hive_error_set(error, -EPERM, "the drone's systemd unit does not have DelegateSubgroup=%s",
+                       OWN_GROUP);
+}
+
 char *cgroup_find_parent(struct hive_error *error)
 {
     char *group = find_own_group(), *type = hive_format("%s/cgroup.type", group ? group : "");
@@ -102,8 +137,7 @@ char *cgroup_find_parent(struct hive_error *error)
     bool is_prepared = !is_root && strcmp(group + parent + 1, OWN_GROUP) == 0;
     if (!is_root && !is_prepared && is_service()) {
         /* systemd could not start it again in this group, beside programs with limits, if it crashed. */
-        hive_error_set(error, -EPERM, "the drone's systemd unit does not have DelegateSubgroup=%s",
-                       OWN_GROUP);
+        explain_missing_subgroup(error);
         free(group);
         return NULL;
     }

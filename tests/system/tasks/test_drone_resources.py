@@ -264,17 +264,24 @@ def test_a_drone_that_is_process_1_leaves_the_group_of_its_container(cluster):
     assert left == ""
 
 
-def test_a_drone_makes_no_groups_in_which_systemd_could_not_restart_it(cluster):
+@pytest.mark.parametrize(("version", "reason"), [
+    ("systemd 252 (252.38-1~deb12u1)", "systemd 252 is older than 254"),
+    ("systemd 254 (254.1-1)", "unit does not have DelegateSubgroup=hive"),
+    ("", "needs systemd 254 or newer, and DelegateSubgroup=hive"),
+])  # fmt: skip
+def test_a_drone_makes_no_groups_in_which_systemd_could_not_restart_it(cluster, tmp_path, version, reason):
     """The kernel allows no processes in a group that limits its subgroups."""
+    (tmp_path / "systemctl").write_text(f"#!/bin/sh\necho '{version}'\n")
+    (tmp_path / "systemctl").chmod(0o755)
     group, drone = make_control_group("unit"), cluster.drones[0]
-    drone.control_group, drone.wrapper = group, ["sh", "-c", 'SYSTEMD_EXEC_PID=$$ exec "$@"', "sh"]
+    drone.control_group, drone.wrapper = group, ["sh", "-c", 'PATH=$0:$PATH SYSTEMD_EXEC_PID=$$ exec "$@"', str(tmp_path)]
     drone.restart()
     identity, mark = run(cluster, "--memory", "50", "--", "sleep", "600")
     [pid] = await_program(cluster, identity, mark)
     for process in (pid, drone.process.pid):
         with open(f"/proc/{process}/cgroup", encoding="utf-8") as file:
             assert file.read().partition("0::")[2].strip().endswith(os.path.basename(group))
-    assert "DelegateSubgroup=hive" in running_detail(cluster, identity)
+    assert reason in running_detail(cluster, identity)
     assert drone.terminate() == 0
     remove_control_group(group)
 
