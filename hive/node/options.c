@@ -26,6 +26,10 @@
 #define DEFAULT_HOST   "127.0.0.1"
 #define MAKE_TOKEN     "(umask 077; head -c 18 /dev/urandom | base64 >FILE)"
 
+/* The variables of hive.conf, which systemd expands into the command lines of the units. */
+#define QUEEN_UNIT_OPTIONS "HIVE_QUEEN_OPTIONS"
+#define DRONE_UNIT_OPTIONS "HIVE_DRONE_OPTIONS"
+
 #define LABEL_CHARACTERS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789=._-"
 
 static const char *const on_exit_names[] = {"kill", "keep", NULL};
@@ -374,6 +378,20 @@ static int read_token_file(struct cli_node *node, struct hive_error *error)
     return 0;
 }
 
+/* Hides the tokens that systemd has put into a drone's environment with the variables of hive.conf. Programs
+ * would inherit them, or read them in /proc, so the text is overwritten in place. */
+static void hide_tokens_of_units(const struct cli_node *node)
+{
+    char *queen_options = getenv(QUEEN_UNIT_OPTIONS);
+    if (queen_options)
+        explicit_bzero(queen_options, strlen(queen_options));
+    unsetenv(QUEEN_UNIT_OPTIONS);
+    char *drone_options = getenv(DRONE_UNIT_OPTIONS);
+    char *token = drone_options && node->join_token ? strstr(drone_options, node->join_token) : NULL;
+    if (token)
+        memset(token, 'x', strlen(node->join_token));
+}
+
 /* The token is the cluster's token, a drone's key, or a token to join a cluster. */
 static int configure_token(struct cli_node *node, struct node_config *config, struct hive_error *error)
 {
@@ -400,6 +418,8 @@ static int configure_token(struct cli_node *node, struct node_config *config, st
                               "cluster's own token needs a file: --token-file");
     if (node->has_join_token)
         node->token[0] = '\0';
+    if (!node->queen)
+        hide_tokens_of_units(node);
     if (node->join_token) /* other users can read the command line */
         memset((char *)(uintptr_t)node->join_token, 'x', strlen(node->join_token));
     config->token = *node->token ? node->token : NULL;

@@ -2,6 +2,7 @@
 
 import glob
 import os
+import re
 import subprocess
 
 import pytest
@@ -63,17 +64,46 @@ def test_lintian_accepts_the_package(tmp_path):
     assert lintian.returncode == 0, lintian.stdout + lintian.stderr
 
 
-def test_purging_the_package_leaves_data_of_others(tmp_path):
-    """Apache Hive also uses /var/lib/hive. /var/lib is another directory here."""
-    for name in ("hive/queen", "hive/queen.old", "hive/.local/state", "hive/metastore", "hive-drone/tasks"):
+def run_script(name, root, *words):
+    """Runs a script of the package as dpkg does for the system in `root`."""
+    environment = {**os.environ, "DPKG_ROOT": str(root)}
+    subprocess.run(["sh", f"share/packaging/debian/hive.{name}", *words], cwd=ROOT, env=environment, check=True)
+
+
+def test_purging_the_package_deletes_its_secrets_and_leaves_files_of_others(tmp_path):
+    """Apache Hive also uses /var/lib/hive and /etc/hive."""
+    def left():
+        return sorted(str(path.relative_to(tmp_path)) for path in tmp_path.glob("**/hive*/*"))
+
+    others = ["etc/hive/conf", "var/lib/hive/metastore"]
+    for name in ("var/lib/hive/queen", "var/lib/hive/queen.old", "var/lib/hive/.local/state", "var/lib/hive-drone/tasks", *others):
         (tmp_path / name).mkdir(parents=True)
-    purge = 'mount --bind "$0" /var/lib && exec sh share/packaging/debian/hive.postrm purge'
-    user = [] if os.geteuid() == 0 else ["--map-root-user"]
-    command = ["unshare", *user, "--mount", "sh", "-c", purge, tmp_path]
-    if subprocess.run([*command[:-4], "true"], check=False).returncode:
-        pytest.skip("there can be no mount namespaces here")
-    subprocess.run(command, cwd=ROOT, check=True)
-    assert [path.name for path in tmp_path.rglob("*")] == ["hive", "metastore"]
-    (tmp_path / "hive" / "metastore").rmdir()
-    subprocess.run(command, cwd=ROOT, check=True)
-    assert not list(tmp_path.iterdir())
+    with open(os.path.join(ROOT, "share", "systemd", "hive.conf"), encoding="utf-8") as file:
+        tokens = re.findall(r"--token-file /(\S+)", file.read())
+    assert len(tokens) == 2
+    for name in tokens:
+        (tmp_path / name).touch()
+    before = left()
+    run_script("postrm", tmp_path, "remove")
+    assert left() == before
+    run_script("postrm", tmp_path, "purge")
+    assert left() == others
+    for name in others:
+        (tmp_path / name).rmdir()
+    run_script("postrm", tmp_path, "purge")
+    assert not list(tmp_path.glob("**/hive*"))
+
+
+@pytest.mark.parametrize(("earlier", "options", "mode"), [
+    ("", "", 0o640),
+    ("1.5.0", "--join 10.0.0.1:8080 --token-file /etc/hive/queen-token", 0o644),
+    ("1.5.0", "--join 10.0.0.1:8080 --token hive-queen-4-00-00", 0o640),
+])  # fmt: skip
+def test_only_root_reads_settings_that_are_new_or_have_a_token(tmp_path, earlier, options, mode):
+    settings = tmp_path / "etc" / "hive" / "hive.conf"
+    settings.parent.mkdir(parents=True)
+    with open(os.path.join(ROOT, "share", "systemd", "hive.conf"), encoding="utf-8") as file:
+        settings.write_text(f"{file.read()}HIVE_QUEEN_OPTIONS={options}\n")
+    settings.chmod(0o644)
+    run_script("postinst", tmp_path, "configure", earlier)
+    assert settings.stat().st_mode & 0o777 == mode

@@ -336,6 +336,17 @@ def test_programs_of_a_drone_cannot_read_the_data_of_a_queen():
         assert f"--data-dir {homes[unit['User']]}" in unit["ExecStart"]
 
 
+def test_programs_of_a_drone_do_not_get_the_options_of_the_queen(start_cluster):
+    """Both units read hive.conf, and a copy of an earlier unit passes all of it on."""
+    cluster = start_cluster(queens=1, drones=1, drone_options=["--allow", "exec"])
+    drone = cluster.drones[0]
+    drone.environment = {**drone.environment, "HIVE_QUEEN_OPTIONS": "--token of-the-queens", "HIVE_DRONE_OPTIONS": "--allow exec"}
+    drone.restart()
+    command = [HIVE, "run", "--wait", "--connect", cluster.queens[0].address, "--", "sh", "-c", f"env; cat /proc/{drone.process.pid}/environ"]
+    seen = subprocess.check_output(command, env={**os.environ, "HIVE_TOKEN": cluster.token})
+    assert seen.count(b"HIVE_DRONE_OPTIONS=--allow exec") == 2 and b"of-the-queens" not in seen
+
+
 @pytest.mark.parametrize(("unit", "limit"), [("hive-queen.service", 20), ("hive-drone.service", 50)])
 def test_the_units_are_sandboxed(unit, limit):
     """The limits are those of `systemd-analyze security`, times ten: 100 is a service that may do everything."""
