@@ -327,14 +327,16 @@ const struct hive_command cli_verbs[] = {
                  "become of each attempt\nhive tasks --wait task-12\n    Wait until it is finished, then "
                  "show it\nhive tasks --wait\n    Follow the list; into a pipe or file, with a line for each "
                  "change\nhive tasks release --all\n    Start all tasks that are held after a restore\n"},
-    {VERB(token), .completion = "rotate", .summary = "Show how other machines join the cluster",
-     .synopsis = "[rotate]",
+    {VERB(token), .completion = "rotate|new file -", .summary = "Show how other machines join the cluster",
+     .synopsis = "[rotate | new DIR]",
      .description = "Prints a command for a machine that becomes a queen, and one for a drone. Their tokens "
                     "let a machine get a certificate, and are valid until 'hive token rotate' replaces them. "
-                    "Machines that have joined do not need them any more.",
-     .arguments_max = 1,
+                    "Machines that have joined do not need them any more.\n\n'hive token new' writes a new "
+                    "token and certificate authority for the whole cluster to DIR, and changes nothing else. "
+                    "After a leak, they replace the old ones: see docs/leak.md.",
+     .arguments_max = 2,
      .examples = "hive token\n    Show the commands\nhive token rotate\n    Replace the tokens, if others "
-                 "may have seen them\n"},
+                 "may have seen them\nhive token new secrets\n    Make the files that replace all secrets\n"},
     {VERB(trace), .summary = "Show the way of an entry through the queens", .synopsis = "INDEX",
      .description = "Shows when each queen has received, appended, sent, synced, confirmed, committed, "
                     "applied and answered an entry of the log, with the delay after the step before. INDEX "

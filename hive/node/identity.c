@@ -22,12 +22,10 @@
 #include "hive/file.h"
 #include "hive/log.h"
 #include "hive/memory.h"
-#include "hive/random.h"
 #include "node/join.h"
 #include "queen/queen.h"
 #include "store/directory.h"
 
-#define TOKEN_DIGITS 32
 /* The interval between checks whether the first queen leads. */
 #define PAUSE_MS 200
 /* The interval between attempts to renew a certificate, and between checks whether it has to be renewed. */
@@ -123,27 +121,13 @@ static int issue_own(const struct identity *identity, const struct node_config *
 static int create_cluster(struct identity *identity, const struct node_config *config,
                           struct hive_error *error)
 {
-    struct hive_buffer authority = {0};
-    char *key = NULL;
     unlink(identity->joined); /* of an attempt that was refused */
-    int result = identity_create_key(identity->authority_key, error);
-    if (!result)
-        result = identity_load(identity->authority_key, &key, error);
-    if (!result) {
-        hive_authority_create(key, &authority);
-        result = identity_save(identity->authority, authority.data, error);
-    }
-    if (!*config->token)
-        hive_random_hex(config->token, TOKEN_DIGITS);
-    if (!result)
-        result = identity_save(identity->token, config->token, error);
+    int result = identity_create_secrets(identity, config->token, error);
     if (!result)
         result = identity_create_key(identity->key, error);
     if (!result)
         result = issue_own(identity, config, error);
     identity->is_first = !result;
-    hive_buffer_finish(&authority);
-    free(key);
     return result;
 }
 
@@ -208,12 +192,20 @@ static void log_failure(struct identity *identity, const struct hive_error *erro
     snprintf(identity->logged, sizeof identity->logged, "%s", error->message);
 }
 
+/* Returns true if the certificate in the file has expired, or cannot be read. */
+static bool has_expired(const char *path)
+{
+    char *certificate;
+    bool is_over = identity_load(path, &certificate, NULL) || hive_certificate_has_expired(certificate);
+    free(certificate);
+    return is_over;
+}
+
 /* An expired certificate would be rejected, so the node requests a new one without showing it. A drone always
  * does, because the cluster's token may be changing: then it gets a new key, too. */
 static int renew_at_start(struct identity *identity, const struct node_config *config,
                           struct hive_error *error)
 {
-    char *certificate;
     bool must_ask = config->mode != HIVE_MODE_QUEEN && !identity->has_asked;
     int result = hive_tls_use(&(struct hive_tls_files){.ca = identity->authority}, error);
     int64_t fresh_s = result ? result : renew(identity, config, must_ask, error);
@@ -221,11 +213,11 @@ static int renew_at_start(struct identity *identity, const struct node_config *c
         identity->has_asked = true;
         return hive_token_read(identity->token, config->token, error);
     }
-    if (fresh_s >= 0 || identity_load(identity->certificate, &certificate, NULL))
-        return fresh_s < 0 ? (int)fresh_s : 0;
-    bool has_expired = hive_certificate_has_expired(certificate);
-    free(certificate);
-    if (has_expired)
+    if (fresh_s >= 0)
+        return 0;
+    if (has_expired(identity->authority))
+        return 0; /* the caller's hive_tls_use reports this cause */
+    if (has_expired(identity->certificate))
         return hive_error_prefix(error, (int)fresh_s, "the certificate has expired, and cannot be renewed");
     log_failure(identity, error);
     return 0;
@@ -240,12 +232,19 @@ static int check_cluster(const struct identity *identity, const struct node_conf
     if (!result)
         result = hive_certificate_digest(authority, digest, error);
     free(authority);
-    if (!result && identity->joining && strcmp(digest, identity->joining->authority) != 0)
+    if (result || !identity->joining || strcmp(digest, identity->joining->authority) == 0)
+        return result;
+    if (config->mode == HIVE_MODE_QUEEN)
         return hive_error_set(error, -EEXIST,
-                              "%s belongs to another cluster than the token: use another --data-dir, or move "
-                              "that one away",
+                              "%s belongs to another cluster than the token, or one of them is from before "
+                              "the secrets were replaced: see " REPLACE_SECRETS_PAGE
+                              ". A member needs no token. To join another cluster, use another --data-dir",
                               config->data_directory);
-    return result;
+    return hive_error_set(error, -EEXIST,
+                          "%s belongs to another cluster than the token, or the secrets were replaced. If "
+                          "they were, delete only %s, and use the new token: see " REPLACE_SECRETS_PAGE
+                          ". To join another cluster, use another --data-dir",
+                          config->data_directory, identity->directory);
 }
 
 static bool has_run(const struct node_config *config)
@@ -423,9 +422,13 @@ static int find_origin(struct identity *identity, const struct node_config *conf
     if (is_queen && has_any_key(identity) && has_run(config)) /* it names what is missing */
         return certify_itself(identity, config, error);
     if (is_alone && has_run(config))
-        hive_log_warning("this queen has data but no certificates, and makes a new authority",
-                         LOG_S("advice", "nodes and clients of an earlier authority will not accept it: see "
-                                         "'Damaged files' in docs/majority-lost.md"));
+        hive_log_warning(
+            "this queen has data but no certificates, and makes a new authority",
+            LOG_S("advice",
+                  "nodes and clients of an earlier authority will not accept it: see " REPLACE_SECRETS_PAGE));
+    if (is_alone && has_run(config) && *config->token)
+        hive_log_warning("the token that this queen was started with stays valid",
+                         LOG_S("advice", "to replace the token, too, see " REPLACE_SECRETS_PAGE));
     if (is_alone)
         return create_cluster(identity, config, error);
     return hive_error_set(
@@ -450,23 +453,43 @@ static int check_token(const struct identity *identity, const struct node_config
                           identity->token);
 }
 
+/* Returns true if the options give a token that is not the one in the file `token`. */
+static bool has_other_token(const struct identity *identity, const struct node_config *config)
+{
+    char stored[HIVE_TOKEN_BYTES];
+    if (hive_token_read(identity->token, stored, NULL))
+        stored[0] = '\0'; /* a given token must not take the place of a missing one */
+    if (config->second_token && strcmp(config->second_token, stored) != 0)
+        return true;
+    return *config->token && strcmp(config->token, stored) != 0;
+}
+
+/* Refuses a token that was left in the options when the secrets were replaced. The queen would accept it, and
+ * so the leaked token would stay valid. */
+static int check_fresh_secrets(const struct identity *identity, const struct node_config *config,
+                               struct hive_error *error)
+{
+    if (access(identity->fresh, F_OK) != 0 || !has_other_token(identity, config))
+        return 0;
+    return hive_error_set(
+        error, -EINVAL,
+        "%s has new secrets, but this queen was started with another token, which would "
+        "stay valid: remove --token-file, --second-token-file and $HIVE_TOKEN (see " REPLACE_SECRETS_PAGE ")",
+        identity->directory);
+}
+
 int identity_open(struct identity *identity, const struct node_config *config, struct hive_error *error)
 {
-    char *directory = identity->directory = hive_format("%s/tls", config->data_directory);
-    identity->authority = hive_format("%s/ca.pem", directory);
-    identity->authority_key = hive_format("%s/ca-key.pem", directory);
-    identity->certificate = hive_format("%s/node.pem", directory);
-    identity->key = hive_format("%s/node-key.pem", directory);
-    identity->token = hive_format("%s/token", directory);
-    identity->second_token = hive_format("%s/second-token", directory);
-    identity->connect = hive_format("%s/connect", directory);
-    identity->joined = hive_format("%s/joined", directory);
-    identity->lock = -1;
-    int result = hive_file_make_directories(directory, 0700, error);
+    char *directory = hive_format("%s/tls", config->data_directory);
+    identity_name_files(identity, directory);
+    free(directory);
+    int result = hive_file_make_directories(identity->directory, 0700, error);
     if (!result)
         result = check_kind(identity, config, error);
     if (!result)
         result = lock_directory(identity, error);
+    if (!result)
+        result = check_fresh_secrets(identity, config, error);
     if (!result)
         result = check_token(identity, config, error);
     if (!result)
@@ -485,18 +508,6 @@ int identity_open(struct identity *identity, const struct node_config *config, s
         return result;
     const struct hive_tls_files files = files_of(identity);
     return hive_tls_use(&files, error);
-}
-
-void identity_finish(struct identity *identity)
-{
-    if (identity->directory && identity->lock >= 0)
-        close(identity->lock);
-    char *const texts[] = {identity->directory,    identity->authority, identity->authority_key,
-                           identity->certificate,  identity->key,       identity->token,
-                           identity->second_token, identity->connect,   identity->joined};
-    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
-        free(texts[i]);
-    *identity = (struct identity){0};
 }
 
 /* ---- while the node runs ---- */
@@ -562,6 +573,7 @@ int identity_start(struct identity *identity, struct node *node, struct hive_err
         result = identity_save(identity->token, node->config->token, error); /* it may have changed */
     if (result)
         return result;
+    unlink(identity->fresh);
     link_for_clients(identity, is_queen);
     uv_timer_init(node->loop, &identity->timer);
     identity->timer.data = node;

@@ -12,7 +12,6 @@ struct node_config;
  * cluster or creates one. Afterwards this process uses TLS, and `config->token` is set. Blocks during
  * requests to other machines. */
 int identity_open(struct identity *identity, const struct node_config *config, struct hive_error *error);
-void identity_finish(struct identity *identity);
 
 /* Saves a queen's token, and makes this the cluster that `hive` finds on this machine. Call it last, so that
  * a start that fails does neither. Then renews the certificate in time while the loop runs. */

@@ -54,7 +54,10 @@ static int fetch_authority(const struct identity *identity, const char *address,
     if (!result)
         result = hive_certificate_digest(authority.data, digest, error);
     if (!result && strcmp(digest, identity->joining->authority) != 0)
-        result = hive_error_set(error, -EACCES, "the token is for another cluster than that of %s", address);
+        result = hive_error_set(error, -EACCES,
+                                "the token is for another cluster than that of %s, or from before its "
+                                "secrets were replaced: 'hive token' prints the present one",
+                                address);
     if (!result)
         result = identity_save(identity->authority, authority.data, error);
     hive_buffer_finish(&authority);

@@ -2,9 +2,42 @@
 #include "security/authority.h"
 
 #include <gnutls/x509.h>
+#include <unistd.h>
 
 #include "hive/certificate.h"
 #include "hive/file.h"
+#include "hive/memory.h"
+#include "hive/random.h"
+
+#define TOKEN_DIGITS 32
+
+void identity_name_files(struct identity *identity, const char *directory)
+{
+    identity->directory = hive_strdup(directory);
+    identity->authority = hive_format("%s/ca.pem", directory);
+    identity->authority_key = hive_format("%s/ca-key.pem", directory);
+    identity->certificate = hive_format("%s/node.pem", directory);
+    identity->key = hive_format("%s/node-key.pem", directory);
+    identity->token = hive_format("%s/token", directory);
+    identity->second_token = hive_format("%s/second-token", directory);
+    identity->connect = hive_format("%s/connect", directory);
+    identity->joined = hive_format("%s/joined", directory);
+    identity->fresh = hive_format("%s/fresh", directory);
+    identity->lock = -1;
+}
+
+void identity_finish(struct identity *identity)
+{
+    if (identity->directory && identity->lock >= 0)
+        close(identity->lock);
+    char *const texts[] = {identity->directory,    identity->authority, identity->authority_key,
+                           identity->certificate,  identity->key,       identity->token,
+                           identity->second_token, identity->connect,   identity->joined,
+                           identity->fresh};
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
+        free(texts[i]);
+    *identity = (struct identity){0};
+}
 
 int identity_load(const char *path, char **text, struct hive_error *error)
 {
@@ -30,6 +63,27 @@ int identity_create_key(const char *path, struct hive_error *error)
     hive_key_create(&key);
     int result = identity_save(path, key.data, error);
     hive_buffer_finish(&key);
+    return result;
+}
+
+int identity_create_secrets(const struct identity *identity, char token[HIVE_TOKEN_BYTES],
+                            struct hive_error *error)
+{
+    struct hive_buffer authority = {0};
+    char *key = NULL;
+    int result = identity_create_key(identity->authority_key, error);
+    if (!result)
+        result = identity_load(identity->authority_key, &key, error);
+    if (!result) {
+        hive_authority_create(key, &authority);
+        result = identity_save(identity->authority, authority.data, error);
+    }
+    if (!*token)
+        hive_random_hex(token, TOKEN_DIGITS);
+    if (!result)
+        result = identity_save(identity->token, token, error);
+    hive_buffer_finish(&authority);
+    free(key);
     return result;
 }
 

@@ -4,11 +4,12 @@
  *
  *     ca.pem       the cluster's authority
  *     ca-key.pem   its key, only on queens: each of them can make certificates
+ *     token        the cluster's token, or the key of this drone
  *     node.pem     this node's certificate; written last
  *     node-key.pem
- *     token        the cluster's token, or the key of this drone
  *     second-token another key of this drone, while the cluster's token is being changed
  *     connect      addresses of queens, for `hive` on this machine
+ *     fresh        the first three files are from `hive token new`, and no queen has run with them yet
  *     lock         held while the node runs */
 #ifndef SECURITY_AUTHORITY_H
 #define SECURITY_AUTHORITY_H
@@ -25,6 +26,9 @@
 
 #define IDENTITY_FILE_BYTES ((size_t)64 * 1024)
 
+/* The page of the manual that says how to replace the authority and the token. */
+#define REPLACE_SECRETS_PAGE "docs/leak.md"
+
 struct identity {
     /* The token that this node was started with, to join a cluster; or NULL. */
     const struct hive_join_token *joining;
@@ -33,12 +37,15 @@ struct identity {
     /* Lifetime of the certificates that this queen signs. */
     int64_t lifetime_s;
 
-    /* ---- set by identity_open; strings are owned ---- */
+    /* ---- set by identity_name_files and identity_open; strings are owned ---- */
 
     char *directory, *authority, *authority_key, *certificate, *key, *token, *second_token, *connect;
     /* An empty file that a queen creates before it uses its token to join. */
     char *joined;
-    /* That file exists: the queen's authority and token are those of a cluster that others have formed. */
+    /* An empty file beside secrets that replace earlier ones. It is removed at the queen's first start. */
+    char *fresh;
+    /* The file `joined` exists: the queen's authority and token are those of a cluster that others have
+     * formed. */
     bool has_joined;
     int lock;
     /* The key in the file second-token when this drone was started, or "". */
@@ -67,6 +74,15 @@ struct identity {
 
 /* The hosts in a queen's certificate: its address, and loopback for clients on its machine. */
 #define IDENTITY_QUEEN_HOSTS(host) (host), "localhost", "127.0.0.1", "::1", NULL
+
+/* Sets the paths of the files in `directory`. identity_finish releases them, and the lock. */
+void identity_name_files(struct identity *identity, const char *directory);
+void identity_finish(struct identity *identity);
+
+/* Writes the files that all queens share: a new authority with its key, and `token`. An empty `token` is
+ * first filled with a random one. Returns 0, or a negative errno and a message. */
+int identity_create_secrets(const struct identity *identity, char token[HIVE_TOKEN_BYTES],
+                            struct hive_error *error);
 
 /* Reads one of these files. The caller owns the text, which is never NULL. */
 int identity_load(const char *path, char **text, struct hive_error *error);

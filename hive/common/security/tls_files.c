@@ -14,12 +14,15 @@
 #include "hive/file.h"
 #include "hive/memory.h"
 #include "hive/terminal.h"
+#include "security/authority.h"
 #include "security/tls.h"
 
 #define FILE_BYTES ((size_t)1024 * 1024) /* a bundle with the authorities of a whole system is smaller */
 
 /* An organizational unit has up to 64 characters. */
 #define UNIT_BYTES (64 * 4 + 1)
+
+#define DATE_BYTES 32
 
 /* The time before the end of a certificate at which it should have been replaced. */
 #define SOON_S ((time_t)14 * 24 * 3600)
@@ -206,6 +209,25 @@ static bool has_cipher_suite(const struct tls_credentials *credentials)
     return code != GNUTLS_E_NO_CIPHER_SUITES;
 }
 
+static void format_date(time_t time, char date[DATE_BYTES])
+{
+    struct tm parts;
+    date[0] = '\0';
+    if (gmtime_r(&time, &parts))
+        strftime(date, DATE_BYTES, "%Y-%m-%d", &parts);
+}
+
+/* Reports that the certificate of an authority in the file `path` has expired at `end`. */
+static int fail_for_expired_authority(const char *path, time_t end, struct hive_error *error)
+{
+    char date[DATE_BYTES];
+    format_date(end, date);
+    return hive_error_set(error, -EINVAL,
+                          "the certificate of the CA in %s has expired, on %s. If the clock of this machine "
+                          "is right, replace the CA: see " REPLACE_SECRETS_PAGE,
+                          path, date);
+}
+
 /* Others would reject this node, so report the error at its start. */
 static int check_own(struct tls_credentials *credentials, const struct hive_tls_files *files,
                      struct hive_error *error)
@@ -220,11 +242,21 @@ static int check_own(struct tls_credentials *credentials, const struct hive_tls_
     result = gnutls_x509_trust_list_verify_crt(authorities, chain, count, 0, &status, NULL);
     time_t end = gnutls_x509_crt_get_expiration_time(chain[0]);
     bool is_for_servers = gnutls_x509_crt_check_key_purpose(chain[0], GNUTLS_KP_TLS_WWW_SERVER, 0);
+    /* Of the node's authorities, the end of the one that expires first, and its file. */
+    time_t authority_end = 0;
+    const char *authority_path = NULL;
     if (!gnutls_x509_trust_list_get_issuer(authorities, chain[count - 1], &authority, GNUTLS_TL_GET_COPY)) {
+        authority_end = gnutls_x509_crt_get_expiration_time(authority);
+        authority_path = files->ca;
         note_end(credentials, authority);
         gnutls_x509_crt_deinit(authority);
     }
     for (unsigned i = 0; i < count; i++) {
+        time_t link_end = gnutls_x509_crt_get_expiration_time(chain[i]);
+        if (i > 0 && (!authority_path || link_end < authority_end)) {
+            authority_end = link_end;
+            authority_path = files->certificate;
+        }
         note_end(credentials, chain[i]);
         gnutls_x509_crt_deinit(chain[i]);
     }
@@ -252,11 +284,14 @@ static int check_own(struct tls_credentials *credentials, const struct hive_tls_
         return hive_error_set(error, -EINVAL,
                               "the certificate in %s is not valid yet: check the clock of this machine",
                               files->certificate);
-    char date[32] = "";
-    struct tm parts;
-    if (status & GNUTLS_CERT_EXPIRED && gmtime_r(&end, &parts))
-        strftime(date, sizeof date, ", on %Y-%m-%d", &parts);
-    return hive_error_set(error, -EINVAL, "the certificate in %s %s%s: use one that %s has signed",
+    if (!(status & GNUTLS_CERT_EXPIRED))
+        return hive_error_set(error, -EINVAL, "the certificate in %s %s: use one that %s has signed",
+                              files->certificate, tls_explain(status), files->ca);
+    if (authority_path && authority_end <= hive_clock_unix_ms() / 1000)
+        return fail_for_expired_authority(authority_path, authority_end, error);
+    char date[DATE_BYTES];
+    format_date(end, date);
+    return hive_error_set(error, -EINVAL, "the certificate in %s %s, on %s: use one that %s has signed",
                           files->certificate, tls_explain(status), date, files->ca);
 }
 

@@ -281,7 +281,9 @@ def test_a_node_does_not_start_with_a_useless_certificate(authority, tmp_path):
 
     good = authority.options()
     old = authority.options("old", days=1, environment=wrong_clock(tmp_path, -48 * HOUR_S))
-    assert "has expired" in stderr(old)
+    assert "ca-old.pem has expired" in stderr(old)
+    ended = Authority(tmp_path, "ended", environment=wrong_clock(tmp_path, -101 * 24 * HOUR_S))
+    assert f"CA in {ended.path} has expired" in stderr(ended.options())
     assert "another CA" in stderr([*good[:4], "--tls-ca", Authority(tmp_path, "other").path])
     assert "does not belong to" in stderr([*good[:2], "--tls-key", old[3], *good[4:]])
     assert "give all three" in stderr(good[:4])

@@ -1,0 +1,14 @@
+"""The commands of docs/leak.md, for the tests that follow that page."""
+
+import os
+import re
+
+from cluster import ROOT
+
+
+def steps(number):
+    """The blocks of commands in the step with this number, each as a list of lines without comments."""
+    with open(os.path.join(ROOT, "docs", "leak.md"), encoding="utf-8") as file:
+        section = file.read().partition(f"\n## {number}. ")[2].partition("\n## ")[0]
+    blocks = re.findall(r"(?s)```text\n(.*?)```", section)
+    return [[line.partition("#")[0].strip() for line in block.splitlines()] for block in blocks]
