@@ -185,16 +185,6 @@ static bool has_usable_copy(const struct live_drone *drone, const struct fsm_dat
     return data_is_usable_on(data, drone) && data_copies_find(&drone->copies.list, data->directory);
 }
 
-/* Returns true if the heir's copy may be deleted when it equals the original. A job that looks at the
- * original does not show that a service has moved back, so it never deletes the copy of a service. */
-static bool is_dispensable(const struct fsm *fsm, const struct fsm_data *heir,
-                           const struct fsm_data *original)
-{
-    struct fsm_task last;
-    bool is_copy_of_job = !heir->task || (fsm_task_get(fsm, heir->task, &last) && !last.service);
-    return !fsm_data_is_in_use(fsm, heir) && (is_copy_of_job || fsm_data_is_kept(fsm, original));
-}
-
 /* Records in `place` the heir that keeps a returning owner from starting, if there is one. The owner also
  * waits while the heir's copy on the same drone is being deleted. Its start then comes after that deletion,
  * so that the heir gets a new copy next time, instead of starting empty: see is_declined in
@@ -209,11 +199,11 @@ static void judge_heir(const struct scheduler *scheduler, struct data_place *pla
     if (heir->is_deleting && !is_beside)
         return;
     place->heir = heir;
-    place->can_compare = is_beside && place->drone->offer.protocol >= DRONE_PROTOCOL_1_5 &&
-                         !place->data->is_deleting &&
-                         heir->inherited_index == place->data->bequeathed_index &&
-                         has_usable_copy(place->drone, place->data) && has_usable_copy(place->drone, heir) &&
-                         is_dispensable(scheduler->fsm, heir, place->data);
+    place->can_compare =
+        is_beside && place->drone->offer.protocol >= DRONE_PROTOCOL_1_5 && !place->data->is_deleting &&
+        heir->inherited_index == place->data->bequeathed_index &&
+        has_usable_copy(place->drone, place->data) && has_usable_copy(place->drone, heir) &&
+        !fsm_data_is_in_use(scheduler->fsm, heir) && fsm_data_is_copy_of_jobs(scheduler->fsm, heir);
 }
 
 /* Fills in `place` for an owner that has data: the condition of its copy, and whether a task may start on

@@ -26,8 +26,9 @@
  * - Dismissed: an old copy that a user has knowingly replaced, so it raises no warning.
  *
  * Only a user's command ends data, with two exceptions that lose nothing: data whose only attempt has failed
- * without leaving a file, and an heir's copy that is unchanged when the owner of the original returns. If the
- * right copy is in doubt, the task waits until a user chooses.
+ * without leaving a file, and an heir's copy that only jobs have had, and that is unchanged when the owner of
+ * the original returns. A service's copy stays even then, because a user who goes on to delete the original
+ * relies on that copy. If the right copy is in doubt, the task waits until a user chooses.
  *
  * data_changes.c applies the commands, data_heirs.c finds heirs, and data_doubts.c handles restored clusters.
  * On the leader, scheduler/data_places.c compares the reported copies with this table, and

@@ -130,6 +130,33 @@ const struct fsm_data *fsm_data_heir(const struct fsm *fsm, const struct fsm_dat
     return heir;
 }
 
+/* Returns the newest task of the owner of `heir` that is older than its copy, or NULL if that task is
+ * forgotten. The copy was made for this task, or for one that waited beside it. */
+static const struct fsm_task *find_first_user(const struct fsm *fsm, const struct fsm_data *heir)
+{
+    struct task_row *row;
+    RB_FOREACH_REVERSE(row, task_tree, &fsm->tasks->rows)
+    if (row->task.number < heir->inherited_index && fsm_data_of(fsm, &row->task) == heir)
+        return &row->task;
+    return NULL;
+}
+
+bool fsm_data_is_copy_of_jobs(const struct fsm *fsm, const struct fsm_data *heir)
+{
+    const struct fsm_task *first = find_first_user(fsm, heir);
+    struct task_row *row;
+    if (!first)
+        return false;
+    RB_FOREACH(row, task_tree, &fsm->tasks->rows) {
+        const struct fsm_task *task = &row->task;
+        bool ended_before = task->number < first->number && fsm_task_is_finished(task->state) &&
+                            task->finished_at_ms < first->submitted_at_ms;
+        if ((task->service || task->scheduled_by) && !ended_before && fsm_data_of(fsm, task) == heir)
+            return false;
+    }
+    return true;
+}
+
 struct fsm_inheritance fsm_data_inheritance(const struct fsm *fsm, const struct fsm_data_owner *heir)
 {
     struct fsm_inheritance found = {.is_ambiguous = fsm->format < 7};

@@ -173,6 +173,9 @@ struct fsm_inheritance fsm_data_inheritance(const struct fsm *fsm, const struct 
  * The state does not record who adopts the heir's copy, as after an application was renamed. In that case the
  * result is data of the same name that may have adopted the copy. */
 const struct fsm_data *fsm_data_heir(const struct fsm *fsm, const struct fsm_data *data);
+/* Returns true if the tasks show that no service or schedule has had the copy that `heir` has got of its
+ * original. Returns false if the task for which the copy was made is forgotten. */
+bool fsm_data_is_copy_of_jobs(const struct fsm *fsm, const struct fsm_data *heir);
 /* Returns true if the owner of the data has a service or schedule that is not being stopped. */
 bool fsm_data_is_kept(const struct fsm *fsm, const struct fsm_data *data);
 /* Returns true if a task has the data or waits for it, or if a service is about to start a replacement

@@ -78,9 +78,8 @@ void application_report_inheritance(const char *application, const cJSON *reques
         if (is_inherited(directory))
             cli_notice("%s gets a copy of the data %s.%d, which belongs to %s", name, name, slot, owner);
         else if (hive_json_has(directory, "copied_for"))
-            cli_notice("the data of %s is %s/%s.%d; %s has a copy of it, which Hive may delete if it is idle "
-                       "and unchanged",
-                       name, application, name, slot, json_text(directory, "copied_for"));
+            cli_notice("the data of %s is %s/%s.%d, and %s has a copy of it", name, application, name, slot,
+                       json_text(directory, "copied_for"));
         else if (!directory || !*application)
             report_namesakes(application, name, slot, directories);
     }

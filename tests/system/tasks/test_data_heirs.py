@@ -104,20 +104,27 @@ def test_an_application_whose_data_is_deleted_after_a_look_starts_empty(cluster)
     await_starts(cluster, ["shop"], "shop/db.1")
 
 
-def test_only_a_service_that_returns_deletes_the_unchanged_copy_of_a_service(cluster, tmp_path):
-    """A job that looks at the data is no return of the service. Its user may delete the original next."""
+RETURNS = {"job": ["--job", "true"], "service": ["sleep", "600"]}
+
+
+@pytest.mark.parametrize("is_job_last", [False, True], ids=["the service had it last", "a job had it last"])
+@pytest.mark.parametrize("returning", RETURNS)
+def test_the_unchanged_copy_of_a_service_outlasts_its_original(cluster, tmp_path, returning, is_job_last):
+    """The user tries a task of the service's name outside the application, and then deletes that task's data."""
     look(cluster, "echo rows > starts")
     shop = tmp_path / "shop.yaml"
     shop.write_text("name: shop\nservices:\n  db: {command: [sleep, '600'], data: true}\n")
     do(cluster, "apply", str(shop), *WAIT)
     do(cluster, "down", str(shop))
-    job = json.loads(verb(cluster, "run", "--job", "--name=db", "--data", "--json", "true").stdout)["id"]
-    await_(lambda: "has used a copy" in do(cluster, "tasks", job) or cluster.task(job)["state"] == "succeeded", "the job is decided")
-    assert "shop" in owners(cluster) and starts(folder_of(cluster)) == ["rows"]
-    do(cluster, "stop", "--wait", job)
-    assert "shop/db.1 has a copy of it" in run_alone(cluster)
-    await_(lambda: "shop" not in owners(cluster), "the copy is deleted")
-    await_starts(cluster, ["rows", "alone"])
+    if is_job_last:
+        assert look(cluster, "cat starts", "--env", "HIVE_APPLICATION=shop") == ["rows"]
+    trial = json.loads(verb(cluster, "run", "--name=db", "--data", "--json", *RETURNS[returning]).stdout)["id"]
+    await_(lambda: "either could be meant" in do(cluster, "tasks", trial) or "shop" not in owners(cluster), "the trial is decided")
+    do(cluster, "stop", "--wait", trial)
+    do(cluster, "data", "delete", "/db.1")
+    await_(lambda: None not in owners(cluster), "the original is deleted")
+    do(cluster, "apply", str(shop), *WAIT)
+    assert starts(folder_of(cluster)) == ["rows"]
 
 
 @pytest.mark.parametrize("change", [
