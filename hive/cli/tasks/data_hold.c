@@ -34,6 +34,7 @@ const struct hive_json_field data_record_fields[] = {
     {"used_at_ms", HIVE_JSON_NUMBER, AT(used_at_ms)},
     {"generation", HIVE_JSON_NUMBER, AT(generation)},
     {"copy_generation", HIVE_JSON_NUMBER, AT(copy_generation)},
+    {"created_index", HIVE_JSON_NUMBER, AT(created_index)},
     {"busy", HIVE_JSON_FLAG, AT(is_busy)},
     {"on_hold", HIVE_JSON_FLAG, AT(is_on_hold)},
     {"stranded", HIVE_JSON_FLAG, AT(is_stranded)},

@@ -19,6 +19,8 @@ struct data_record {
     /* The full name of the heir if this data is the original of a copy, and otherwise empty. */
     char heir[TRANSFER_NAME_BYTES];
     uint64_t generation, copy_generation;
+    /* The log index at which the data began empty, or 0 if that is unknown. */
+    uint64_t created_index;
     /* The Unix time of the last use, or 0 if that is unknown. */
     int64_t used_at_ms;
     bool is_busy, is_on_hold, is_stranded;

@@ -8,6 +8,7 @@
 #include "base/json.h"
 #include "base/parse.h"
 #include "cli/tasks/data_hold.h"
+#include "cli/tasks/data_jobs.h"
 #include "cli/tasks/data_transfers.h"
 #include "cli/tasks/drones.h"
 #include "client/backup_folder.h"
@@ -81,9 +82,11 @@ static enum hive_exit restore(struct data_hold *hold, const struct data_archive 
         status = data_hold_await_start(hold);
     bool has_previous =
         strcmp(previous.condition, "current") == 0 || strcmp(previous.condition, "unknown") == 0;
-    if (!status && !archive->is_silent)
-        data_hold_report(hold, target, describe(hold, target, has_previous ? &previous.site : NULL));
-    return status;
+    if (status || archive->is_silent)
+        return status;
+    data_hold_report(hold, target, describe(hold, target, has_previous ? &previous.site : NULL));
+    data_jobs_advise(hold->cli, &hold->record);
+    return HIVE_EXIT_OK;
 }
 
 int data_archive_restore(const struct cli *cli, const struct data_archive *archive)
