@@ -10,7 +10,8 @@
 /* A run that has not reported for this long counts as silent, and no longer holds up another run. */
 #define ALIVE_MS 5000
 /* The number of a run begins with the leader's term, so that it also rises from one leader to the next. */
-#define RUNS_PER_TERM 10000000.0
+#define RUNS_PER_TERM      10000000.0
+#define FIRST_LEADERS_TERM 1
 
 static double number_in(const cJSON *report, const char *name)
 {
@@ -40,6 +41,16 @@ static cJSON *collect_others(cJSON *reports, const cJSON *own, double now_ms)
     return others;
 }
 
+/* Returns true if each run that is alive has had the time to report to this leader. No run can have begun
+ * before the first leader of a cluster. */
+static bool knows_all_runs(const struct node *node, raft_term term)
+{
+    struct queen_status status;
+    queen_status(node->queen, &status);
+    int64_t elected_ms = status.transitions[status.transition_count - 1].time_ms;
+    return term == FIRST_LEADERS_TERM || status.now_ms - elected_ms >= ALIVE_MS;
+}
+
 /* Adds the report of a run of hive apply to the leader's list, which takes it over. Answers with the run's
  * number and the reports of the other runs. */
 static void take_report(struct hive_request *request, struct node *node, cJSON *report)
@@ -50,14 +61,14 @@ static void take_report(struct hive_request *request, struct node *node, cJSON *
     queen_is_leader(node->queen, &term);
     if (term != applies->term) {
         cJSON_Delete(applies->reports);
-        *applies = (struct applies){.reports = cJSON_CreateArray(), .term = term, .since_ms = now_ms};
+        *applies = (struct applies){.reports = cJSON_CreateArray(), .term = term};
     }
     if (!hive_json_has(report, "run"))
         cJSON_AddNumberToObject(report, "run", (double)term * RUNS_PER_TERM + ++applies->count);
     cJSON *json = cJSON_CreateObject();
     cJSON_AddNumberToObject(json, "run", number_in(report, "run"));
     cJSON_AddNumberToObject(json, "term", (double)term);
-    cJSON_AddBoolToObject(json, "complete", now_ms - applies->since_ms >= ALIVE_MS);
+    cJSON_AddBoolToObject(json, "complete", knows_all_runs(node, term));
     cJSON_AddItemToObject(json, "others", collect_others(applies->reports, report, (double)now_ms));
     cJSON_AddNumberToObject(report, "received_ms", (double)now_ms);
     cJSON_AddItemToArray(applies->reports, report);

@@ -123,9 +123,8 @@ struct node_config {
 struct applies {
     /* The last report of each run, oldest first; owned. NULL before the first one. */
     struct cJSON *reports;
-    /* The term in which they were received, and when the first one was (monotonic). */
+    /* The term in which they were received. */
     uint64_t term;
-    int64_t since_ms;
     /* Of the runs that have begun in that term. */
     int count;
 };

@@ -141,8 +141,11 @@ const struct api_document api_documents[] = {
                             "drone_hostname text, generation int, copy_generation? int, condition text, "
                             "bytes int|null, replaced? flag, dismissed? flag, used_at_ms? int, advice? text"},
     {"DataPage", .fields = "directories [Data], copies? [OtherCopy], next text|null"},
-    {"ApplyRun", .fields = "application text, run? int, phase text, names [text], jobs [text], prunes flag, "
-                           "changed? flag, silent? flag"},
+    {"ApplyRun", .fields =
+                     "application text, run? int, phase text, names [text], jobs [text], prunes flag, "
+                     "changed? flag, silent? flag, queued? ApplyScope, changes_left? flag, stuck? flag, "
+                     "at_entry? text, file_digest? text, pid? int, client_host? text, pid_namespace? text"},
+    {"ApplyScope", .fields = "names [text], prunes flag"},
     {"ApplyRuns", .fields = "run int, term int, complete flag, others [ApplyRun]"},
     {"Hold", .fields = "ttl_ms int, generation? int"},
     {"Adoption", .fields = "drone text, directory? text, generation? int"},
@@ -265,7 +268,14 @@ const struct api_meaning api_meanings[] = {
     {"run", "Numbers the runs of hive apply in the order of their first reports"},
     {"silent", "The run has not reported for 5 s"},
     {"others", "The later runs, and the earlier ones that have reported within 5 s"},
-    {"complete", "This leader has had reports for 5 s, so it knows all runs that are alive"},
+    {"complete", "This leader is the first one, or has led for 5 s, so it knows all runs that are alive"},
+    {"queued", "What the run will take over once it has its turn"},
+    {"changes_left", "The run has not made all its changes yet"},
+    {"stuck", "The run has made no progress for 10 s"},
+    {"at_entry", "The service or job that the run is changing or awaiting"},
+    {"file_digest", "Equal for runs whose files describe the same"},
+    {"client_host", "The name of the machine of the run"},
+    {"pid_namespace", "Equal for runs to which a pid means the same process"},
     {"changed", "The run has begun to send a change"},
     {"dismissed", "A user has knowingly replaced this copy, so it raises no warning"},
     {"only_compare", "With clone: the directory exists, and must still have the files that were seen"},

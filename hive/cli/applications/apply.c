@@ -17,10 +17,7 @@
 #include "hive/terminal.h"
 #include "state/tasks.h"
 
-/* Within this time, the leader notices that another run was killed. A shorter --timeout waits that long. */
-#define OTHER_RUN_MS 7000
-
-enum action { KEEP, CREATE, UPDATE, REPLACE, STOP, LEAVE, GIVE_WAY };
+enum action { KEEP, CREATE, UPDATE, REPLACE, STOP, LEAVE };
 
 static const struct {
     const char *name, *done, *planned;
@@ -31,7 +28,6 @@ static const struct {
     [REPLACE] = {"replace", "replaced", "would be replaced"},
     [STOP] = {"stop", "stopped", "would be stopped"},
     [LEAVE] = {"leave", "no longer in the file; --prune stops it", "no longer in the file; --prune stops it"},
-    [GIVE_WAY] = {"keep", "left to the later apply", "left to the later apply"},
 };
 
 /* What is to be done for the entry with the same index. */
@@ -57,7 +53,6 @@ struct apply {
     cJSON *foreign; /* the listed tasks outside the application that publish ports */
     int ports;      /* the ports that the cluster will publish after the steps checked so far */
     struct apply_run run;
-    bool has_met_successor;
     cJSON *report;
     cJSON *data; /* the answer to GET /data, once an entry has needed it */
     bool has_changed, has_shortfall;
@@ -353,92 +348,52 @@ static bool is_as_planned(const struct step *step, const cJSON *present)
     return !present || (hive_task_is_finished(&task) && !hive_task_is(&task, "succeeded"));
 }
 
-static enum hive_exit fail_as_overtaken(const struct apply *apply, const char *name)
-{
-    return cli_fail(HIVE_EXIT_CONFLICT,
-                    "another command has taken over '%s', so %s is not applied: 'hive apply --dry-run' shows "
-                    "what differs",
-                    name, apply->application.file);
-}
-
-/* Fails if the entry has changed since the plan was made, and a new leader may not know who has done that. */
+/* Fails if a later run has taken over. A new leader may not know of such a run, so after an election this also
+ * fails if the entry has changed since the plan was made. */
 static enum hive_exit check_unchanged(struct apply *apply, const char *name, const struct step *step)
 {
     cJSON *present = NULL;
-    enum hive_exit result = run_report(&apply->run, &apply->cli, RUN_WAITING);
-    if (result || !run_may_miss_successors(&apply->run) || run_find_successor(&apply->run, name))
+    bool is_sure;
+    enum hive_exit result = run_check(&apply->run, &apply->cli, &is_sure);
+    if (result || is_sure)
         return result;
     result = find_newest(apply, name, &present);
     if (!result && !is_as_planned(step, present))
-        result = fail_as_overtaken(apply, name);
+        result = cli_fail(HIVE_EXIT_CONFLICT,
+                          "another command has taken over '%s', so %s is not applied: 'hive apply --dry-run' "
+                          "shows what differs",
+                          name, apply->application.file);
     cJSON_Delete(present);
     return result;
 }
+
+/* Returns the first job that the plan would stop although an earlier run waits for its end, or NULL. */
+static const cJSON *find_spared_job(const struct apply *apply)
+{
+    for (size_t i = 0; i < apply->application.count; i++)
+        if (apply->steps[i].action != KEEP && run_must_spare(&apply->run, apply->steps[i].task))
+            return apply->steps[i].task;
+    for (const cJSON *task = apply->others->child; task && apply->must_prune; task = task->next)
+        if (run_must_spare(&apply->run, task))
+            return task;
+    return NULL;
+}
+
+/* Records for the next report whether the steps from `first` on, or the pruning, still change something. */
+static void count_changes_left(struct apply *apply, size_t first)
+{
+    bool has_more = apply->must_prune && apply->others->child;
+    for (size_t i = first; i < apply->application.count; i++)
+        has_more |= apply->steps[i].action != KEEP;
+    apply->run.report.has_changes_left = has_more;
+}
+
+/* ---- waiting ---- */
 
 static bool is_late(const struct apply *apply)
 {
     return apply->wait.deadline_ms && hive_clock_monotonic_ms() >= apply->wait.deadline_ms;
 }
-
-/* Waits until no later run is at work on this service or job, unless this run was stuck. Returns
- * HIVE_EXIT_CONFLICT, without a message, if such a run has then taken it over. */
-static enum hive_exit await_successor(struct apply *apply, const char *name)
-{
-    const cJSON *successor;
-    struct cli cli = apply->cli;
-    enum hive_exit result = HIVE_EXIT_OK;
-    cli.is_patient = !apply->wait.deadline_ms;
-    for (int pause_ms = 0; !result && (successor = run_find_successor(&apply->run, name));) {
-        if (!apply->has_met_successor)
-            cli_notice("a later apply of %s has begun, and its file takes precedence",
-                       apply->application.name);
-        apply->has_met_successor = true;
-        if (apply->run.was_stuck || run_phase_of(successor) >= RUN_DONE)
-            return HIVE_EXIT_CONFLICT;
-        if (is_late(apply))
-            return cli_fail(HIVE_EXIT_PENDING, "the later apply is not finished yet: see 'hive apps'");
-        cli_pause(pause_ms = cli_longer_pause(pause_ms));
-        result = run_report(&apply->run, &cli, RUN_WAITING);
-    }
-    return result;
-}
-
-/* Gets the right to make one change of this service or job: a later run makes its plan only after that
- * change. Returns HIVE_EXIT_CONFLICT, without a message, if a later run has taken it over. */
-static enum hive_exit claim(struct apply *apply, const char *name)
-{
-    enum hive_exit result;
-    do {
-        result = await_successor(apply, name);
-        if (!result)
-            result = run_report(&apply->run, &apply->cli, RUN_CHANGING);
-    } while (!result && run_find_successor(&apply->run, name));
-    return result;
-}
-
-/* Leaves an entry to the later run that has taken it over, and makes the step refer to the task that the
- * entry has now. Fails if this run was stuck, if the later run has failed, or if this run `has_changed` the
- * entry and the later run has undone that. */
-static enum hive_exit give_way(struct apply *apply, const char *name, struct step *step, bool has_changed)
-{
-    cJSON *present = NULL;
-    bool has_failed = run_phase_of(run_find_successor(&apply->run, name)) == RUN_FAILED;
-    enum hive_exit result = find_newest(apply, name, &present);
-    struct hive_task task = hive_task_of(present), planned = hive_task_of(step->task);
-    bool is_undone = has_changed && is_as_planned(step, present);
-    bool is_rolled_back =
-        task.rolled_back_from > planned.revision && task.rolled_back_from != planned.rolled_back_from;
-    if (!result && (apply->run.was_stuck || has_failed || is_undone || is_rolled_back))
-        result = fail_as_overtaken(apply, name);
-    snprintf(step->id, sizeof step->id, "%s", task.id);
-    step->action = GIVE_WAY;
-    step->revision = task.revision;
-    step->is_ready = !present || task.is_stopping || hive_task_is(&task, "stopped") || task.is_schedule;
-    cJSON_Delete(present);
-    return result;
-}
-
-/* ---- waiting ---- */
 
 /* Returns true if this run waits until the entry is up, or has succeeded. */
 static bool is_awaited(const struct apply *apply, const struct application_entry *entry)
@@ -449,16 +404,34 @@ static bool is_awaited(const struct apply *apply, const struct application_entry
     return apply->must_wait;
 }
 
-static enum hive_exit await_goal(struct apply *apply, enum cli_goal goal, const char *id, int revision)
+static enum hive_exit await_goal(struct apply *apply, struct cli_wait wait, const char *id)
 {
     struct cli cli = apply->cli;
-    struct cli_wait wait = apply->wait;
     cli.json = false; /* the report is the only document */
     wait.cli = &cli;
-    wait.goal = goal;
-    wait.revision = revision;
     cli_wait_begin(&cli, &wait);
     return cli_wait_for_goal(wait, id);
+}
+
+static enum hive_exit await_end(struct apply *apply, const struct step *step)
+{
+    struct cli_wait wait = apply->wait;
+    wait.goal = CLI_GOAL_ENDED;
+    return await_goal(apply, wait, step->id);
+}
+
+/* Waits until the service is up as the entry describes it. Fails with HIVE_EXIT_CONFLICT if another command
+ * has changed its program or lowered its replicas, also if that was before this wait began. */
+static enum hive_exit await_service(struct apply *apply, const struct application_entry *entry,
+                                    const struct step *step)
+{
+    struct cli_wait wait = apply->wait;
+    wait.goal = CLI_GOAL_UP;
+    wait.revision = step->revision;
+    /* An earlier release may have stored the same files in another form. */
+    wait.update = step->action == KEEP ? step->task : entry->request;
+    wait.least_replicas = hive_json_find(entry->request, "replicas")->valueint;
+    return await_goal(apply, wait, step->id);
 }
 
 static enum hive_exit await_success(struct apply *apply, const char *name, const char *id)
@@ -471,7 +444,9 @@ static enum hive_exit await_success(struct apply *apply, const char *name, const
         struct hive_task task;
         cJSON *json;
         cli_pause(pause_ms);
-        run_keep_alive(&cli);
+        result = run_keep_alive(&cli);
+        if (result)
+            break;
         result = cli_task_get(&cli, id, &task, &json);
         if (result || hive_task_is(&task, "succeeded")) {
             cJSON_Delete(json);
@@ -498,68 +473,10 @@ static enum hive_exit await_entry(struct apply *apply, size_t index)
     struct step *step = &apply->steps[index];
     if (step->is_ready || apply->is_dry || hive_json_has(entry->request, "schedule"))
         return HIVE_EXIT_OK;
-    enum hive_exit result = entry->is_service ? await_goal(apply, CLI_GOAL_UP, step->id, step->revision)
-                                              : await_success(apply, entry->name, step->id);
+    run_advance_to(&apply->run, entry->name);
+    enum hive_exit result =
+        entry->is_service ? await_service(apply, entry, step) : await_success(apply, entry->name, step->id);
     step->is_ready = !result;
-    if (result != HIVE_EXIT_CONFLICT) {
-        apply->run.is_stuck = false;
-        return result;
-    }
-    /* Another command has changed the service. If that is a later run, its service takes the place. */
-    result = run_report(&apply->run, &apply->cli, RUN_WAITING);
-    if (!result)
-        result = await_successor(apply, entry->name);
-    if (result != HIVE_EXIT_CONFLICT)
-        return result ? result : HIVE_EXIT_CONFLICT;
-    result = give_way(apply, entry->name, step, step->action != KEEP && step->action != GIVE_WAY);
-    return result ? result : await_entry(apply, index);
-}
-
-/* Returns true if the task is a running job that this run must not stop, because another run needs it. */
-static bool must_spare(const struct apply *apply, const cJSON *task)
-{
-    struct hive_task job = hive_task_of(task);
-    bool is_running = hive_task_is(&job, "running") || hive_task_is(&job, "assigned") ||
-                      (hive_task_is(&job, "pending") && !*job.waiting_for && !job.restart_at_ms);
-    return is_running && !job.is_stopping && !job.is_unreachable && run_must_spare(&apply->run, job.name);
-}
-
-/* Returns the first job that the plan would stop although it must be spared, or NULL. */
-static const cJSON *find_spared_job(const struct apply *apply)
-{
-    for (size_t i = 0; i < apply->application.count; i++)
-        if (apply->steps[i].action != KEEP && must_spare(apply, apply->steps[i].task))
-            return apply->steps[i].task;
-    for (const cJSON *task = apply->others->child; task && apply->must_prune; task = task->next)
-        if (must_spare(apply, task))
-            return task;
-    return NULL;
-}
-
-/* Lets a job finish as long as another run waits for it, as for its migration. If that run has given up or
- * ended, the job may hang, and is not spared. The time of this wait does not count for later ones. */
-static enum hive_exit spare_job(struct apply *apply, const cJSON *task)
-{
-    struct hive_task job = hive_task_of(task);
-    struct cli cli = apply->cli;
-    enum hive_exit result = HIVE_EXIT_OK;
-    cli.is_patient = !apply->wait.deadline_ms;
-    cli_notice("waiting for the running job %s, which another apply may need: 'hive stop %s' ends it now",
-               job.name, job.id);
-    int64_t sure_ms = hive_clock_monotonic_ms() + OTHER_RUN_MS;
-    bool is_spared = true;
-    for (int pause_ms = 0; is_spared && !result; pause_ms = cli_longer_pause(pause_ms)) {
-        cJSON *present;
-        if (is_late(apply) && hive_clock_monotonic_ms() >= sure_ms)
-            return cli_fail(HIVE_EXIT_CONFLICT, "nothing was changed: try again later");
-        cli_pause(pause_ms);
-        run_keep_alive(&cli);
-        result = cli_task_get(&cli, job.id, &(struct hive_task){0}, &present);
-        is_spared = must_spare(apply, present);
-        cJSON_Delete(present);
-    }
-    if (apply->wait.deadline_ms)
-        apply->wait.deadline_ms = hive_clock_monotonic_ms() + apply->cli.timeout_ms;
     return result;
 }
 
@@ -572,7 +489,7 @@ static enum hive_exit await_data(const struct apply *apply, const struct applica
     cli.is_patient = !apply->wait.deadline_ms;
     for (int pause_ms = 0; !result; pause_ms = cli_longer_pause(pause_ms)) {
         cli_pause(pause_ms);
-        run_keep_alive(&cli);
+        run_keep_alive(&cli); /* it cannot fail, since all changes are made */
         cJSON *data = application_list_data(&cli, apply->application.name, &result);
         const char *fault =
             application_data_fault(&apply->application, job, hive_json_find(data, "directories"));
@@ -617,7 +534,7 @@ static void report(struct apply *apply, const char *name, const struct step *ste
 {
     cJSON *item = cJSON_CreateObject();
     const cJSON *line, *shown = step->differences;
-    if (step->action == GIVE_WAY || (step->action == CREATE && !apply->is_dry))
+    if (step->action == CREATE && !apply->is_dry)
         shown = NULL;
     cJSON_AddStringToObject(item, "name", name);
     cJSON_AddItemToObject(item, "id", *step->id ? cJSON_CreateString(step->id) : cJSON_CreateNull());
@@ -668,10 +585,14 @@ static enum hive_exit begin_stop(struct apply *apply, struct step *step)
 
 static enum hive_exit stop(struct apply *apply, const char *name, struct step *step)
 {
-    enum hive_exit result = claim(apply, name);
+    run_advance_to(&apply->run, name);
+    enum hive_exit result = run_claim(&apply->run, &apply->cli);
     if (!result)
         result = begin_stop(apply, step);
-    return result ? result : await_goal(apply, CLI_GOAL_ENDED, step->id, 0);
+    if (!result)
+        result = await_end(apply, step);
+    run_advance_to(&apply->run, ""); /* a pruned task, which holds `name`, may be freed next */
+    return result;
 }
 
 static enum hive_exit send_files(const struct apply *apply, const struct application_entry *entry,
@@ -692,7 +613,7 @@ static enum hive_exit change(struct apply *apply, const struct application_entry
     if (!result && !keeps_instances) /* the cluster may have freed the files during a long wait */
         result = send_files(apply, entry, step);
     if (!result)
-        result = claim(apply, entry->name);
+        result = run_claim(&apply->run, &apply->cli);
     if (!result && !keeps_instances)
         result = post(apply, step, is_update ? "/update" : NULL,
                       cli_program_seal(&apply->cli, cJSON_PrintUnformatted(request)));
@@ -708,8 +629,6 @@ static enum hive_exit drop(struct apply *apply, const cJSON *task, enum action a
     snprintf(step.id, sizeof step.id, "%s", hive_task_of(task).id);
     const char *name = hive_task_of(task).name;
     enum hive_exit result = action == STOP && !apply->is_dry ? stop(apply, name, &step) : HIVE_EXIT_OK;
-    if (result == HIVE_EXIT_CONFLICT && run_find_successor(&apply->run, name))
-        result = give_way(apply, name, &step, false);
     if (!result)
         report(apply, name, &step);
     return result;
@@ -746,6 +665,7 @@ static enum hive_exit take_step(struct apply *apply, size_t index)
     for (size_t i = 0; i < index && !result && step->action != KEEP; i++)
         if (application_depends_on(entry, entries[i].name))
             result = await_entry(apply, i);
+    run_advance_to(&apply->run, entry->name);
     if (!result && step->action != KEEP)
         result = check_unchanged(apply, entry->name, step);
     if (!result && apply->must_prune)
@@ -753,16 +673,14 @@ static enum hive_exit take_step(struct apply *apply, size_t index)
     if (!result && step->action != KEEP && step->action != STOP)
         application_report_inheritance(apply->application.name, entry->request,
                                        hive_json_find(apply->data, "directories"));
-    if (!result && step->action != KEEP && !apply->is_dry) {
+    if (!result && step->action != KEEP && !apply->is_dry)
         result = step->action == STOP ? stop(apply, entry->name, step) : change(apply, entry, step);
-        if (result == HIVE_EXIT_CONFLICT && run_find_successor(&apply->run, entry->name))
-            result = give_way(apply, entry->name, step, false);
-    }
+    count_changes_left(apply, index + 1);
     if (!result && runs_once(entry->request) && is_awaited(apply, entry))
         run_add_job(&apply->run, entry->name);
     if (!result)
         report(apply, entry->name, step);
-    else if (!apply->has_met_successor)
+    else if (result != HIVE_EXIT_CONFLICT) /* the file may be out of date then */
         cli_notice("stopped at '%s': the next 'hive apply' continues there", entry->name);
     return result;
 }
@@ -836,33 +754,32 @@ static enum hive_exit carry_out_plan(struct apply *apply)
     return result;
 }
 
-/* Returns the first report of this run for run_begin. */
-static cJSON *describe_run(const struct apply *apply)
+/* Waits for the turn of this run, and makes a plan that stops no job for which an earlier run is waiting. The
+ * time of the wait does not count for later waits. */
+static enum hive_exit plan_in_turn(struct apply *apply)
 {
-    cJSON *json = cJSON_CreateObject();
-    cJSON *names = cJSON_AddArrayToObject(json, "names");
-    cJSON_AddArrayToObject(json, "jobs");
-    cJSON_AddStringToObject(json, "application", apply->application.name);
-    cJSON_AddBoolToObject(json, "prunes", apply->must_prune);
-    for (size_t i = 0; i < apply->application.count; i++)
-        cJSON_AddItemToArray(names, cJSON_CreateString(apply->application.entries[i].name));
-    return json;
+    bool has_timeout = apply->wait.deadline_ms != 0;
+    run_begin(&apply->run, &apply->cli, &apply->application, apply->must_prune);
+    for (;;) {
+        bool is_past_timeout;
+        enum hive_exit result = run_await_turn(&apply->run, &apply->cli, has_timeout, &is_past_timeout);
+        if (has_timeout)
+            apply->wait.deadline_ms = hive_clock_monotonic_ms() + apply->cli.timeout_ms;
+        if (!result)
+            result = make_plan(apply);
+        if (result || !find_spared_job(apply))
+            return result;
+        if (is_past_timeout)
+            return cli_fail(HIVE_EXIT_CONFLICT, "nothing was changed: try again later");
+        cli_pause(cli_longer_pause(100)); /* the job has begun just now */
+    }
 }
 
 static enum hive_exit bring_up(struct apply *apply)
 {
-    const cJSON *job;
     apply->wait.has_shortfall = &apply->has_shortfall;
-    apply->cli.run = &apply->run;
-    enum hive_exit result =
-        apply->is_dry ? HIVE_EXIT_OK : run_begin(&apply->run, &apply->cli, describe_run(apply));
-    if (!result)
-        result = make_plan(apply);
-    while (!result && (job = find_spared_job(apply))) {
-        result = spare_job(apply, job);
-        if (!result)
-            result = make_plan(apply);
-    }
+    apply->cli.run = apply->is_dry ? NULL : &apply->run;
+    enum hive_exit result = apply->is_dry ? make_plan(apply) : plan_in_turn(apply);
     if (!result)
         result = carry_out_plan(apply);
     run_finish(&apply->run, &apply->cli, result);
@@ -925,7 +842,7 @@ static enum hive_exit find_ended(struct apply *apply, struct step *awaited)
         if (step->action != STOP || step->has_ended || (is_stuck ? step != awaited : is_listed[i]))
             continue;
         if (is_stuck || runs_once(step->task)) /* a job can be lost instead */
-            result = await_goal(apply, CLI_GOAL_ENDED, step->id, 0);
+            result = await_end(apply, step);
         step->has_ended = !result;
     }
     return result;

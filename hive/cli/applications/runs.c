@@ -1,164 +1,444 @@
-/* Several runs of hive apply can work on one application at once, as when a user undoes a bad deploy that is
- * still waiting. A lock would let that deploy block its own repair. Instead, the leader numbers the runs, and
- * each service and job belongs to the latest run whose file has its name. A run that fails before its first
- * change takes nothing over.
+/* Several runs of hive apply can work on one application at once, as when two merges follow each other, or a
+ * user undoes a bad deploy that is still waiting. Healthy runs should all succeed, in their order. But a lock
+ * would let a bad deploy block its own repair.
  *
- * A run reports to the leader (api/applies.c) before each change, and once a second while it waits. The
- * answer lists the other runs. Two rules keep their changes apart:
+ * Each run reports to the leader (api/applies.c) before each change, and twice a second while it waits. The
+ * leader numbers the runs, and answers with the reports of the others. Runs whose files have a common name, or
+ * of which one prunes, follow these rules:
  *
- * - A run changes nothing that a later run has taken over.
- * - A run makes its plan only when no earlier run is between such a check and its change.
+ * - A run is queued while an earlier run advances. A run is stuck after PATIENCE_MS without progress. Its
+ *   running jobs count as progress, and so does a program that uses its grace period.
+ * - A stuck run that has changes left ends as soon as a run with another file is queued. One that has made all
+ *   its changes only keeps watching, and fails if the later run replaces what it has not seen up yet.
+ * - The same file repairs nothing, so it is queued for as long as the earlier run has changes left.
+ * - A run changes nothing after a later one has begun. That happens if the earlier run was suspended, if the
+ *   later run has reached its timeout behind a job, or if either is a client of 1.5.0.
+ * - A run makes its plan only when no earlier run is between that check and its change.
  *
- * So the plan of the latest run stays valid. Queens that are too old for the reports list no other runs. A
- * new leader does not know the earlier runs, so a run then compares each entry with its plan before it
- * changes that entry. Other commands are no runs, so they stop no deploy.
- *
- * A running job is spared only while an earlier run waits for it. So a script that gives up on a migration
- * that hangs can replace the migration with its next apply. */
+ * No run reports on the work of another one. Queens that are too old for the reports list no other runs. A new
+ * leader knows the runs only once they have reported again, so a queued run waits for that. Other commands are
+ * no runs, so they stop no deploy. */
 #include "cli/applications/runs.h"
 
+#include <inttypes.h>
+#include <limits.h>
+#include <sys/param.h>
+
 #include "base/json.h"
+#include "cli/tasks/task.h"
 #include "hive/clock.h"
 
-#define REPORT_MS 1000
-/* A run that has not reported for this long was suspended, or cut off from the leader. */
-#define SUSPENDED_MS 3000
+#define PATIENCE_MS 10000
+#define REPORT_MS   500
+#define QUEUE_MS    200
+/* A longer time between two reports is an outage, or a suspension of this process. */
+#define LONGEST_GAP_MS 2000
+/* After this time without progress, a run looks for the reason among the tasks. */
+#define LOOK_MS 3000
+/* The last report must not delay the exit for long if no leader answers. */
+#define LAST_REPORT_MS 1000
 
-static const char *const phase_names[] = {
-    [RUN_WAITING] = "waiting",
-    [RUN_CHANGING] = "changing",
-    [RUN_DONE] = "done",
-    [RUN_FAILED] = "failed",
-};
+/* ---- the other runs ---- */
 
-static bool has_name(const cJSON *other, const char *list, const char *name)
+/* Finds the next run after `*position` in the leader's answer that overlaps with this run, and sets `other`
+ * to its report. `*position` begins as NULL. Returns false after the last one. */
+static bool next_other(const struct apply_run *run, const cJSON **position, struct run_report *other)
 {
-    const cJSON *item, *items = hive_json_find(other, list);
-    cJSON_ArrayForEach(item, items)
-        if (cJSON_IsString(item) && strcmp(item->valuestring, name) == 0)
+    const cJSON *json =
+        *position ? (*position)->next : cJSON_GetArrayItem(hive_json_find(run->answer, "others"), 0);
+    for (; json; json = json->next) {
+        *position = json;
+        *other = run_report_read(json);
+        if (run_reports_overlap(&run->report, other))
+            return true;
+    }
+    return false;
+}
+
+/* The same as next_other, but only for earlier runs that have not ended. */
+static bool next_earlier(const struct apply_run *run, const cJSON **position, struct run_report *other)
+{
+    while (next_other(run, position, other))
+        if (other->number < run->report.number && other->phase < RUN_DONE)
             return true;
     return false;
 }
 
-static bool is_later(const struct apply_run *run, const cJSON *other)
+static bool has_same_file(const struct apply_run *run, const struct run_report *other)
 {
-    return cli_number(other, "run") > cli_number(run->report, "run");
+    return strcmp(run->report.file_digest, other->file_digest) == 0;
 }
 
-enum run_phase run_phase_of(const cJSON *other)
-{
-    enum run_phase phase = RUN_WAITING;
-    while (phase < RUN_FAILED && strcmp(phase_names[phase], json_text(other, "phase")) != 0)
-        phase++;
-    return phase != RUN_DONE && cJSON_IsTrue(hive_json_find(other, "silent")) ? RUN_FAILED : phase;
-}
+/* What the later runs are doing, from the least to the most consequential. */
+enum successor { NO_SUCCESSOR, SUCCESSOR_IS_QUEUED, SUCCESSOR_HAS_BEGUN, SUCCESSOR_HAS_ACTED };
 
-const cJSON *run_find_successor(const struct apply_run *run, const char *name)
+/* Returns how far the later runs have come. A run that has failed before its first change does not count, nor
+ * does a queued run of the same file. */
+static enum successor find_successor(const struct apply_run *run)
 {
-    const cJSON *other, *latest = NULL, *others = hive_json_find(run->answer, "others");
-    cJSON_ArrayForEach(other, others) {
-        bool has_it =
-            !name || has_name(other, "names", name) || cJSON_IsTrue(hive_json_find(other, "prunes"));
-        bool has_withdrawn = run_phase_of(other) == RUN_FAILED && !hive_json_has(other, "changed");
-        if (has_it && !has_withdrawn && is_later(run, other) &&
-            cli_number(other, "run") > cli_number(latest, "run"))
-            latest = other;
+    enum successor found = run->was_overtaken ? SUCCESSOR_HAS_ACTED : NO_SUCCESSOR;
+    struct run_report other;
+    for (const cJSON *position = NULL; next_other(run, &position, &other);) {
+        if (other.number < run->report.number)
+            continue;
+        if (other.has_changed || other.phase == RUN_DONE)
+            return SUCCESSOR_HAS_ACTED;
+        if (other.phase == RUN_FAILED)
+            continue;
+        if (!other.is_queued)
+            found = MAX(found, SUCCESSOR_HAS_BEGUN);
+        else if (!has_same_file(run, &other))
+            found = MAX(found, SUCCESSOR_IS_QUEUED);
     }
-    return latest;
+    return found;
 }
 
-bool run_must_spare(const struct apply_run *run, const char *job)
+/* Returns true if the task is a job that runs or is about to, and for whose end the run of `report` waits. */
+static bool is_running_job_of(const struct run_report *report, const struct hive_task *job)
 {
-    const cJSON *other, *others = hive_json_find(run->answer, "others");
-    cJSON_ArrayForEach(other, others)
-        if (!is_later(run, other) && run_phase_of(other) < RUN_DONE && has_name(other, "jobs", job))
+    bool is_running = hive_task_is(job, "running") || hive_task_is(job, "assigned") ||
+                      (hive_task_is(job, "pending") && !*job->waiting_for && !job->restart_at_ms);
+    return is_running && !job->is_stopping && !job->is_unreachable && json_list_has(report->jobs, job->name);
+}
+
+/* Returns true if the task keeps the run of `report` busy although nothing visibly advances: it is one of the
+ * run's running jobs, or a program that uses its grace period before it is replaced. */
+static bool is_busy_task_of(const struct run_report *report, const struct hive_task *task)
+{
+    bool is_awaited = *task->name && strcmp(task->name, report->entry) == 0;
+    return is_running_job_of(report, task) || (is_awaited && task->is_stopping && !task->is_unreachable);
+}
+
+/* Returns the first task of the application in the listing `tasks` that passes the test, or NULL. */
+static const cJSON *find_task(const struct apply_run *run, const struct run_report *report,
+                              const cJSON *tasks,
+                              bool (*test)(const struct run_report *, const struct hive_task *))
+{
+    const cJSON *listed, *list = hive_json_find(tasks, "tasks");
+    cJSON_ArrayForEach(listed, list) {
+        struct hive_task task = hive_task_of(listed);
+        if (strcmp(task.application, run->application->name) == 0 && test(report, &task))
+            return listed;
+    }
+    return NULL;
+}
+
+bool run_must_spare(const struct apply_run *run, const cJSON *task)
+{
+    struct hive_task job = hive_task_of(task);
+    struct run_report other;
+    for (const cJSON *position = NULL; next_earlier(run, &position, &other);)
+        if (is_running_job_of(&other, &job))
             return true;
-    return cJSON_IsFalse(hive_json_find(run->answer, "complete"));
+    return false;
 }
 
-bool run_may_miss_successors(const struct apply_run *run)
-{
-    return run->first_term && cli_number(run->answer, "term") != run->first_term;
-}
+/* ---- reports ---- */
 
-enum hive_exit run_report(struct apply_run *run, const struct cli *cli, enum run_phase phase)
+/* Reports the run with this phase to the leader, and stores the answer. */
+static enum hive_exit send_report(struct apply_run *run, const struct cli *cli, enum run_phase phase)
 {
     enum hive_exit result;
     struct cli reporter = *cli;
-    if (!run->report)
-        return HIVE_EXIT_OK;
     reporter.harmless_problem = "not-found";
-    cJSON_DeleteItemFromObjectCaseSensitive(run->report, "phase");
-    cJSON_AddStringToObject(run->report, "phase", phase_names[phase]);
-    if (phase == RUN_CHANGING && !hive_json_has(run->report, "changed"))
-        cJSON_AddTrueToObject(run->report, "changed");
-    char *body = cJSON_PrintUnformatted(run->report);
-    struct hive_call call = cli_post_without_key("/applies", body, true);
-    int64_t sent_ms = hive_clock_monotonic_ms();
-    cJSON *answer = cli_call_json(&reporter, call, NULL, &result);
-    cJSON_free(body);
+    run->report.phase = phase;
+    run->report.has_changed |= phase == RUN_CHANGING;
+    char *body = run_report_print(&run->report, run->application->name);
+    cJSON *answer = cli_call_json(&reporter, cli_post_without_key("/applies", body, true), NULL, &result);
+    free(body);
     if (!answer)
         return result;
-    bool was_suspended = hive_clock_monotonic_ms() - run->reported_ms >= SUSPENDED_MS;
-    int64_t known = cli_number(run_find_successor(run, NULL), "run");
+    int64_t now_ms = hive_clock_monotonic_ms();
+    if (run->reported_ms)
+        run->clock_ms += MIN(now_ms - run->reported_ms, LONGEST_GAP_MS);
+    run->reported_ms = now_ms;
     cJSON_Delete(run->answer);
     run->answer = answer;
-    run->phase = phase;
-    run->reported_ms = sent_ms;
-    if (!run->first_term && hive_json_has(answer, "run")) {
-        cJSON_AddNumberToObject(run->report, "run", (double)cli_number(answer, "run"));
+    if (!run->report.number) {
+        run->report.number = cli_number(answer, "run");
         run->first_term = cli_number(answer, "term");
     }
-    const cJSON *successor = run_find_successor(run, NULL);
-    if (cli_number(successor, "run") > known)
-        run->was_stuck |= run->is_stuck || (was_suspended && run_phase_of(successor) >= RUN_DONE);
+    run->was_overtaken = find_successor(run) == SUCCESSOR_HAS_ACTED;
     return HIVE_EXIT_OK;
 }
 
-void run_keep_alive(const struct cli *cli)
+static enum hive_exit fail_as_overtaken(const struct apply_run *run)
 {
-    struct apply_run *run = cli->run;
-    struct cli reporter = *cli;
-    reporter.is_patient = false;
-    reporter.reports_outage = true;
-    if (run && (run->phase != RUN_WAITING || hive_clock_monotonic_ms() - run->reported_ms >= REPORT_MS))
-        run_report(run, &reporter, RUN_WAITING);
+    return cli_fail(HIVE_EXIT_CONFLICT, "a later apply of %s has taken over, so %s is not applied completely",
+                    run->application->name, run->application->file);
 }
 
-static bool is_earlier_run_changing(const struct apply_run *run)
+/* Fails if the run is stuck, has changes left, and stands in the way of a later run. */
+static enum hive_exit end_if_in_the_way(const struct apply_run *run)
 {
-    const cJSON *other, *others = hive_json_find(run->answer, "others");
-    cJSON_ArrayForEach(other, others)
-        if (!is_later(run, other) && run_phase_of(other) == RUN_CHANGING)
-            return true;
-    return false;
+    if (!run->report.is_stuck || !run->report.has_changes_left || find_successor(run) == NO_SUCCESSOR)
+        return HIVE_EXIT_OK;
+    cli_notice("'%s' has made no progress for %d s", run->report.entry, PATIENCE_MS / 1000);
+    return fail_as_overtaken(run);
 }
 
-enum hive_exit run_begin(struct apply_run *run, const struct cli *cli, cJSON *report)
+/* Reports the phase, and fails if a later run has begun. A run that has not begun reports nothing. */
+static enum hive_exit report_and_check(struct apply_run *run, const struct cli *cli, enum run_phase phase)
 {
-    run->report = report;
-    enum hive_exit result = run_report(run, cli, RUN_WAITING);
-    for (int pause_ms = 0; !result && is_earlier_run_changing(run);) {
-        cli_pause(pause_ms = cli_longer_pause(pause_ms));
-        result = run_report(run, cli, RUN_WAITING);
-    }
+    enum hive_exit result = run->application ? send_report(run, cli, phase) : HIVE_EXIT_OK;
+    if (!result && find_successor(run) >= SUCCESSOR_HAS_BEGUN)
+        return fail_as_overtaken(run);
+    return result;
+}
+
+enum hive_exit run_claim(struct apply_run *run, const struct cli *cli)
+{
+    return report_and_check(run, cli, RUN_CHANGING);
+}
+
+enum hive_exit run_check(struct apply_run *run, const struct cli *cli, bool *is_sure)
+{
+    enum hive_exit result = report_and_check(run, cli, RUN_WAITING);
+    *is_sure = cli_number(run->answer, "term") == run->first_term;
     return result;
 }
 
 void run_add_job(struct apply_run *run, const char *name)
 {
-    if (run->report)
-        cJSON_AddItemToArray(cJSON_GetObjectItemCaseSensitive(run->report, "jobs"), cJSON_CreateString(name));
+    if (run->application)
+        cJSON_AddItemToArray(run->report.jobs, cJSON_CreateString(name));
+}
+
+/* ---- progress ---- */
+
+static void advance(struct apply_run *run)
+{
+    run->advanced_ms = run->clock_ms;
+    run->report.is_stuck = false;
+}
+
+void run_advance_to(struct apply_run *run, const char *name)
+{
+    run->report.entry = name;
+    run->fewest_outdated = INT_MAX;
+    run->most_updated = INT_MIN;
+    advance(run);
+}
+
+void run_on_transfer(const struct cli *cli)
+{
+    if (cli->run)
+        advance(cli->run);
+    run_keep_alive(cli); /* it cannot fail, since the run is not stuck */
+}
+
+/* Only records count, so that an instance that crashes and starts again and again is no progress. */
+void run_on_service(const struct cli *cli, const struct hive_task *service)
+{
+    struct apply_run *run = cli->run;
+    int updated = service->running - service->outdated;
+    if (!run || (service->outdated >= run->fewest_outdated && updated <= run->most_updated))
+        return;
+    run->fewest_outdated = MIN(run->fewest_outdated, service->outdated);
+    run->most_updated = MAX(run->most_updated, updated);
+    advance(run);
+}
+
+enum hive_exit run_keep_alive(const struct cli *cli)
+{
+    struct apply_run *run = cli->run;
+    struct cli reporter = *cli;
+    enum hive_exit result = HIVE_EXIT_OK;
+    if (!run ||
+        (run->report.phase == RUN_WAITING && hive_clock_monotonic_ms() - run->reported_ms < REPORT_MS))
+        return HIVE_EXIT_OK;
+    reporter.is_patient = false;
+    reporter.reports_outage = true;
+    if (run->report.number && run->clock_ms - run->advanced_ms >= LOOK_MS) {
+        cJSON *tasks = cli_task_unfinished(&reporter, &result);
+        if (find_task(run, &run->report, tasks, is_busy_task_of))
+            advance(run);
+        cJSON_Delete(tasks);
+    }
+    if (result)
+        return HIVE_EXIT_OK;
+    run->report.is_stuck = run->clock_ms - run->advanced_ms >= PATIENCE_MS;
+    return send_report(run, &reporter, RUN_WAITING) ? HIVE_EXIT_OK : end_if_in_the_way(run);
+}
+
+/* ---- the queue ---- */
+
+/* The wait of a run for its turn. The times are those of the run's own clock. */
+struct queue {
+    int64_t began_ms;
+    /* The last time at which the leader knew all runs, or at least one that holds this run up. */
+    int64_t informed_ms;
+    /* The last time at which the wait was sure to end by itself. */
+    int64_t bounded_ms;
+    /* The last reason that was printed; owned. */
+    char *reason;
+};
+
+/* The earlier run that holds a queued run up. */
+struct obstacle {
+    bool exists;
+    struct run_report run;
+    /* A running job for which that run waits, or NULL. It belongs to a listing of tasks. */
+    const cJSON *job;
+};
+
+/* Returns true if the report of an earlier run holds this run up, whatever its tasks are doing. */
+static bool is_ahead(const struct apply_run *run, const struct queue *queue, const struct run_report *earlier)
+{
+    if (!*earlier->file_digest) /* a client of 1.5.0 may have been stuck since this run began */
+        return run->clock_ms - queue->began_ms < PATIENCE_MS;
+    return earlier->has_changes_left || (!earlier->is_stuck && !has_same_file(run, earlier));
+}
+
+/* Returns the first of the earlier runs that hold this run up. `tasks` lists the unfinished tasks. */
+static struct obstacle find_obstacle(const struct apply_run *run, const struct queue *queue,
+                                     const cJSON *tasks)
+{
+    struct obstacle first = {0};
+    struct run_report other;
+    for (const cJSON *position = NULL; next_earlier(run, &position, &other);) {
+        const cJSON *job = find_task(run, &other, tasks, is_running_job_of);
+        bool holds_up = is_ahead(run, queue, &other) || (job && !has_same_file(run, &other));
+        if (holds_up && (!first.exists || other.number < first.run.number))
+            first = (struct obstacle){.exists = true, .run = other, .job = job};
+    }
+    return first;
+}
+
+/* Prints the reason for the wait unless it is the same as before. Takes ownership of `reason`. */
+static void explain(struct queue *queue, char *reason)
+{
+    if (!queue->reason || strcmp(reason, queue->reason) != 0)
+        cli_notice("%s", reason);
+    free(queue->reason);
+    queue->reason = reason;
+}
+
+/* Returns a text that says what a queued run waits for, and how the user can end that. The caller frees it. */
+static char *describe(const struct apply_run *run, const struct obstacle *obstacle)
+{
+    struct hive_task job = hive_task_of(obstacle->job);
+    const struct run_report *earlier = &obstacle->run;
+    struct hive_buffer text = {0};
+    if (obstacle->job)
+        return hive_format("waiting for the running job %s of an earlier apply: 'hive stop %s' ends it now",
+                           job.name, job.id);
+    hive_buffer_format(&text, "waiting for an earlier apply of %s", run->application->name);
+    if (*earlier->entry)
+        hive_buffer_format(&text, ", which is at '%s'", earlier->entry);
+    hive_buffer_append_text(&text, ": to stop that deploy instead, interrupt its command");
+    if (earlier->pid)
+        hive_buffer_format(&text, " (process %" PRId64 " on %s)", earlier->pid, earlier->host);
+    return hive_buffer_take(&text);
+}
+
+enum turn { TURN_IS_LATER, TURN_HAS_COME, TURN_IS_FORCED, TURN_IS_MISSED };
+
+/* Decides by the leader's last answer whether the run goes on, and prints what it waits for. `limit_ms` limits
+ * the waits that need not end: for a job, and for a run of the same file. It is 0 for no limit. */
+static enum turn judge_turn(struct apply_run *run, struct queue *queue, const cJSON *tasks, int64_t limit_ms)
+{
+    struct obstacle obstacle = find_obstacle(run, queue, tasks);
+    bool is_repetition = obstacle.exists && has_same_file(run, &obstacle.run);
+    /* Otherwise a file that repairs the deploy would have to wait for each repetition in turn. */
+    run->report.is_stuck = is_repetition && obstacle.run.is_stuck;
+    if (!obstacle.exists) {
+        bool is_complete = !cJSON_IsFalse(hive_json_find(run->answer, "complete"));
+        if (is_complete || run->clock_ms - queue->informed_ms >= PATIENCE_MS)
+            return TURN_HAS_COME;
+        explain(queue,
+                hive_strdup("waiting a few seconds, until the new leader knows of all earlier applies"));
+        return TURN_IS_LATER;
+    }
+    queue->informed_ms = run->clock_ms;
+    if (!is_repetition && !obstacle.job)
+        queue->bounded_ms = run->clock_ms;
+    int64_t waited_ms = run->clock_ms - queue->bounded_ms;
+    explain(queue, describe(run, &obstacle));
+    if (!limit_ms || waited_ms < limit_ms)
+        return TURN_IS_LATER;
+    if (is_repetition)
+        return TURN_IS_MISSED;
+    return waited_ms < PATIENCE_MS ? TURN_IS_LATER : TURN_IS_FORCED;
+}
+
+/* Reports once from the queue, and sets `*turn` to the outcome. */
+static enum hive_exit poll_queue(struct apply_run *run, const struct cli *cli, struct queue *queue,
+                                 int64_t limit_ms, enum turn *turn)
+{
+    const cJSON *position = NULL;
+    cJSON *tasks = NULL;
+    enum hive_exit result = send_report(run, cli, RUN_WAITING);
+    if (!result && run->report.is_stuck && find_successor(run) != NO_SUCCESSOR)
+        result = fail_as_overtaken(run);
+    if (!result && next_earlier(run, &position, &(struct run_report){0}))
+        tasks = cli_task_unfinished(cli, &result);
+    if (!result)
+        *turn = judge_turn(run, queue, tasks, limit_ms);
+    cJSON_Delete(tasks);
+    return result;
+}
+
+static bool is_earlier_run_changing(const struct apply_run *run)
+{
+    struct run_report other;
+    for (const cJSON *position = NULL; next_earlier(run, &position, &other);)
+        if (other.phase == RUN_CHANGING)
+            return true;
+    return false;
+}
+
+/* Reports that the run has begun, and waits until no earlier run is in the middle of a change. */
+static enum hive_exit take_over(struct apply_run *run, const struct cli *cli)
+{
+    run->report.is_queued = false;
+    advance(run);
+    enum hive_exit result = send_report(run, cli, RUN_WAITING);
+    for (int pause_ms = 0; !result && is_earlier_run_changing(run);) {
+        cli_pause(pause_ms = cli_longer_pause(pause_ms));
+        result = send_report(run, cli, RUN_WAITING);
+    }
+    return result;
+}
+
+enum hive_exit run_await_turn(struct apply_run *run, const struct cli *cli, bool has_timeout, bool *is_late)
+{
+    struct queue queue = {
+        .began_ms = run->clock_ms, .informed_ms = run->clock_ms, .bounded_ms = run->clock_ms};
+    int64_t limit_ms = has_timeout ? cli->timeout_ms : 0;
+    struct cli waiter = *cli;
+    enum turn turn = TURN_IS_LATER;
+    run->report.is_queued = true;
+    enum hive_exit result = poll_queue(run, cli, &queue, limit_ms, &turn);
+    waiter.is_patient = !has_timeout;
+    while (!result && turn == TURN_IS_LATER) {
+        cli_pause(QUEUE_MS);
+        result = poll_queue(run, &waiter, &queue, limit_ms, &turn);
+    }
+    free(queue.reason);
+    *is_late = turn == TURN_IS_FORCED;
+    if (!result && turn == TURN_IS_MISSED)
+        return cli_fail(HIVE_EXIT_PENDING, "the earlier apply of the same file is not finished yet");
+    return result ? result : take_over(run, &waiter);
+}
+
+/* ---- beginning and end ---- */
+
+void run_begin(struct apply_run *run, const struct cli *cli, const struct application *application,
+               bool prunes)
+{
+    run->application = application;
+    run_report_init(&run->report, cli, application, prunes);
 }
 
 void run_finish(struct apply_run *run, const struct cli *cli, enum hive_exit result)
 {
     struct cli reporter = *cli;
     reporter.reports_outage = true;
-    reporter.timeout_ms = REPORT_MS;
-    if (run->first_term)
-        run_report(run, &reporter, result ? RUN_FAILED : RUN_DONE);
-    cJSON_Delete(run->report);
+    reporter.timeout_ms = LAST_REPORT_MS;
+    if (run->report.number)
+        send_report(run, &reporter, result ? RUN_FAILED : RUN_DONE);
+    run_report_finish(&run->report);
     cJSON_Delete(run->answer);
     *run = (struct apply_run){0};
 }

@@ -3,54 +3,60 @@
 #ifndef CLI_APPLICATIONS_RUNS_H
 #define CLI_APPLICATIONS_RUNS_H
 
-#include "cli/cli.h"
-
-enum run_phase {
-    RUN_WAITING,  /* the run reads, uploads or waits, and reports again before it changes anything */
-    RUN_CHANGING, /* the run has checked for later runs, and is sending a change */
-    RUN_DONE,
-    RUN_FAILED,
-};
+#include "cli/applications/application.h"
+#include "cli/applications/run_report.h"
 
 /* The state of one run. It begins zeroed, and until run_begin() it reports nothing and sees no other runs. */
 struct apply_run {
-    /* The body of POST /applies, and the leader's last answer; both owned. */
-    cJSON *report, *answer;
-    /* The phase and the monotonic time of the last report. */
-    enum run_phase phase;
-    int64_t reported_ms;
+    const struct application *application;
+    struct run_report report;
+    /* The leader's last answer, which lists the other runs; owned. */
+    cJSON *answer;
     /* The term of the leader that has numbered this run. */
     int64_t first_term;
-    /* Set by cli_wait_for_goal() if the awaited service has an obstacle, such as a lack of room. */
-    bool is_stuck;
-    /* The run was stuck or suspended when a later run began, which is then probably meant to replace it. */
-    bool was_stuck;
+    /* The monotonic time of the last report. */
+    int64_t reported_ms;
+    /* How long the run has been in touch with a leader, and that time at its last progress. An outage does
+     * not advance this clock, so an election makes no run look stuck. */
+    int64_t clock_ms, advanced_ms;
+    /* The best figures that the awaited service has had so far. */
+    int fewest_outdated, most_updated;
+    /* True once a later run has made a change or has succeeded. A new leader may not know of that run. */
+    bool was_overtaken;
 };
 
-/* Gets a number for the run from the leader, and waits until no earlier run is in the middle of a change.
- * Takes ownership of `report`, which has the "application", the "names" in its file, an empty list of "jobs",
- * and whether it "prunes". */
-enum hive_exit run_begin(struct apply_run *run, const struct cli *cli, cJSON *report);
-/* Reports the run's phase to the leader, and stores the answer, which lists the other runs. */
-enum hive_exit run_report(struct apply_run *run, const struct cli *cli, enum run_phase phase);
-/* Reports that `cli->run` is waiting, at most once a second, and does nothing if that is NULL. Waits and
- * uploads call it often. It prints no error if no leader answers, since its caller will. */
-void run_keep_alive(const struct cli *cli);
+/* Prepares the reports of a run that applies this file, which must outlive the run. Sends nothing. */
+void run_begin(struct apply_run *run, const struct cli *cli, const struct application *application,
+               bool prunes);
+/* Waits until no earlier run holds this one up, and then takes over the services and jobs of the file. With
+ * `has_timeout`, a wait that has no end of its own is limited by `cli->timeout_ms`. `*is_late` is set if the
+ * run goes on only because of that limit. */
+enum hive_exit run_await_turn(struct apply_run *run, const struct cli *cli, bool has_timeout, bool *is_late);
+/* Returns true if the task is a running job for whose end an earlier run is waiting. */
+bool run_must_spare(const struct apply_run *run, const cJSON *task);
+
+/* Gets the right to make one change: a later run makes its plan only after that change. Fails with
+ * HIVE_EXIT_CONFLICT if a later run has taken over. */
+enum hive_exit run_claim(struct apply_run *run, const struct cli *cli);
+/* Reports that the run is waiting, and fails as run_claim() does. `*is_sure` becomes false if the leader has
+ * changed since the run began, so that it may not know of later runs. */
+enum hive_exit run_check(struct apply_run *run, const struct cli *cli, bool *is_sure);
 /* Adds a job for whose end the run will wait to its next reports, so that later runs spare that job. */
 void run_add_job(struct apply_run *run, const char *name);
+
+/* Records that the run has gone on to change or await the service or job `name`. */
+void run_advance_to(struct apply_run *run, const char *name);
+/* The next three functions do nothing if `cli->run` is NULL, as in other verbs. */
+/* Records that a piece of a file was transferred, and keeps the run alive. */
+void run_on_transfer(const struct cli *cli);
+/* Records it as progress if the awaited service is nearer to its goal than ever before. */
+void run_on_service(const struct cli *cli, const struct hive_task *service);
+/* Reports that the run is waiting, if a report is due. Waits call it often. Fails with HIVE_EXIT_CONFLICT if
+ * the run is stuck and has to end for a later one. It is no error if no leader answers, since the caller's
+ * own request will show that. */
+enum hive_exit run_keep_alive(const struct cli *cli);
+
 /* Reports the result of the run to the leader, and frees the run's members. */
 void run_finish(struct apply_run *run, const struct cli *cli, enum hive_exit result);
-
-/* The following functions judge by the last answer of the leader. */
-
-/* Returns the report of the latest run that has taken over this service or job, or NULL. Without a name, any
- * later run counts. */
-const cJSON *run_find_successor(const struct apply_run *run, const char *name);
-/* Returns the phase of another run. One that has fallen silent before its end counts as failed. */
-enum run_phase run_phase_of(const cJSON *other);
-/* Returns true if an earlier run waits for the end of this job, or if a new leader cannot know that yet. */
-bool run_must_spare(const struct apply_run *run, const char *job);
-/* Returns true if the leader has changed since run_begin, so that it may not know of later runs. */
-bool run_may_miss_successors(const struct apply_run *run);
 
 #endif

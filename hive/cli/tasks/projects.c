@@ -103,7 +103,7 @@ static int take_answer(void *context, size_t number, struct fsm_bytes body, stru
     struct exchange *exchange = context;
     const struct project *project = exchange->project;
     exchange->done_bytes += size_of(project, number);
-    run_keep_alive(exchange->cli);
+    run_on_transfer(exchange->cli);
     cli_progress(exchange->cli, "%s files: %.1f of %.1f MiB", exchange->is_upload ? "sending" : "fetching",
                  (double)exchange->done_bytes / MIB, (double)exchange->wanted_bytes / MIB);
     if (exchange->is_upload)

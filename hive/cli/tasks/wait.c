@@ -55,10 +55,7 @@ static void show_progress(struct cli_wait *wait, const struct hive_task *service
     bool is_wanted = (++wait->polls >= LOOK_POLLS && is_notable) || isatty(STDERR_FILENO);
     if (!cli_task_explain(service, wait->explained) && is_wanted && (!wait->cli->quiet || *service->obstacle))
         print_progress(wait, service);
-    /* The wait for a port has a limit, and a slow start is no obstacle. */
-    bool has_obstacle = *service->obstacle && strcmp(service->obstacle, "port") != 0;
-    if (wait->cli->run)
-        wait->cli->run->is_stuck = has_obstacle;
+    run_on_service(wait->cli, service);
 }
 
 /* A leader of 1.0.0 reports no progress. */
@@ -94,7 +91,9 @@ static bool is_settled(struct cli_wait *wait, const struct hive_task *service, e
         *result = cli_fail(HIVE_EXIT_CONFLICT, "%s is %s", cli_task_name(service), service->state);
         return true;
     }
-    if (service->replicas != wait->replicas && (wait->goal == CLI_GOAL_SCALED || service->replicas == 0)) {
+    bool is_scaled_away =
+        service->replicas != wait->replicas && (wait->goal == CLI_GOAL_SCALED || service->replicas == 0);
+    if (is_scaled_away || service->replicas < wait->least_replicas) {
         *result = cli_fail(HIVE_EXIT_CONFLICT, "%s was scaled to %d in the meantime", cli_task_name(service),
                            service->replicas);
         return true;
@@ -246,7 +245,9 @@ enum hive_exit cli_wait_for_goal(struct cli_wait wait, const char *id)
     for (;; cli_pause(SERVICE_POLL_MS)) {
         struct hive_task task;
         cJSON *json;
-        run_keep_alive(cli);
+        result = run_keep_alive(cli);
+        if (result)
+            break;
         result = cli_task_get(cli, id, &task, &json);
         if (result == HIVE_EXIT_OK && !wait.update && wait.goal != CLI_GOAL_ENDED)
             wait.update = first = cJSON_Duplicate(json, true);

@@ -14,6 +14,7 @@ struct cli_wait {
     enum cli_goal goal;
     const cJSON *update; /* a request or task with the awaited program; NULL: the one found first */
     int replicas;        /* what CLI_GOAL_SCALED waits for; else the number that was found last */
+    int least_replicas;  /* the wait fails if the service is scaled below this number */
     int64_t deadline_ms; /* monotonic; 0: none */
     bool *has_shortfall; /* or NULL; it is set if the goal is reached, but the service is not as wanted */
     int polls;

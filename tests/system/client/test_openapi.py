@@ -195,7 +195,9 @@ def copies_of_data(api, queen, drone):
     api.call(queen, "POST", "/data/db.1/hold", {"ttl_ms": 60000, "generation": data["generation"]})
     await_(lambda: not api.call(queen, "GET", "/data/db.1").json()["busy"], "its instance has stopped")
     api.call(queen, "POST", "/data/confirm")
-    report = {"application": "shop", "phase": "done", "names": ["db"], "jobs": ["db"], "prunes": False, "changed": True}
+    report = {"application": "shop", "phase": "done", "names": ["db"], "jobs": ["db"], "prunes": False, "changed": True,
+              "queued": {"names": ["db"], "prunes": False}, "changes_left": False, "stuck": False, "at_entry": "db", "file_digest": "0",
+              "pid": 1, "client_host": "host", "pid_namespace": "1"}
     for _ in range(2):  # the second run sees the first
         api.call(queen, "POST", "/applies", report)
     api.call(queen, "POST", "/data/db.1/adopt", {name: data[name] for name in ("drone", "directory", "generation")})

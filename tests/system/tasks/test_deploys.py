@@ -10,7 +10,7 @@ import pytest
 from cluster import HIVE, PATIENCE_S, await_
 from data_apps import WAIT, do
 from programs import start_drone
-from releases import V1_4
+from releases import V1_4, V1_5
 
 ON_SSD = {"drone_labels": ["disk=ssd"]}
 DONE = {"command": ["true"]}
@@ -36,9 +36,9 @@ class Shop:
     def apply(self, *options, status=0, **sections):
         return do(self.cluster, "apply", self.write(**sections), *options, status=status)
 
-    def start(self, *options, **sections):
+    def start(self, *options, client=HIVE, **sections):
         """Starts `hive apply`, with both of its outputs in one pipe."""
-        command = [HIVE, "apply", "--connect", self.cluster.queens[0].address, self.write(**sections), *options]
+        command = [client, "apply", "--connect", self.cluster.queens[0].address, self.write(**sections), *options]
         pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
         self.runs.append(subprocess.Popen(command, env=self.cluster.environment, text=True, **pipes))
         return self.runs[-1]
@@ -60,6 +60,17 @@ class Shop:
 
     def finish_migrations(self):
         (self.folder / "go").touch()
+
+    def server(self, version, **keys):
+        """A service that records its start, and is healthy only while the file `healthy` exists."""
+        command = ["sh", "-c", "echo $VERSION >> starts; exec sleep 600"]
+        return program(version, command=command, working_dir=str(self.folder), check={"command": "test -e healthy"}, **keys)
+
+    def starts(self):
+        return (self.folder / "starts").read_text().split()
+
+    def heal_servers(self):
+        (self.folder / "healthy").touch()
 
     def release(self, version, migration=None):
         """A database, a migration of it, and a service that needs both."""
@@ -126,14 +137,72 @@ def test_services_with_data_are_updated_beside_a_node_of_1_4(start_cluster, tmp_
     update_services_with_data(Shop(cluster, tmp_path))
 
 
-def test_the_good_file_replaces_a_deploy_that_fails_its_check_at_once(shop):
-    good = {"db": program(1, data=True, check={"command": "true"})}
-    shop.apply(*WAIT, services=good)
-    bad = shop.start("--wait", services={"db": program(2, data=True, check={"command": "false"})})
+@pytest.mark.slow
+@pytest.mark.parametrize("worker", [{}, {"depends_on": ["db"]}], ids=["all changes made", "a change left"])
+@pytest.mark.parametrize("repair", [1, 3], ids=["the last good file", "a fix"])
+def test_a_deploy_that_fails_its_check_is_replaced_and_does_not_succeed(shop, repair, worker):
+    def services(version, check):
+        return {"db": program(version, data=True, check={"command": check}), "worker": program(version, **worker)}
+
+    shop.apply(*WAIT, services=services(1, "true"))
+    bad = shop.start("--wait", services=services(2, "false"))
     await_line(bad, "health check has not succeeded")
-    assert "waiting for" not in shop.apply(*WAIT, services=good)
-    assert shop.versions("db") == [1]
-    await_end(bad, 6)
+    said = shop.apply(f"--timeout={PATIENCE_S if worker else 1}s", services=services(repair, "true"))
+    assert f"waiting for an earlier apply of shop, which is at 'db': to stop that deploy instead, interrupt its command (process {bad.pid} " in said
+    assert shop.versions("db", "worker") == [repair, repair]
+    assert "is ready" not in await_end(bad, 6)
+
+
+def test_two_healthy_files_both_run_in_their_order(shop):
+    first = shop.start("--wait", services={"web": shop.server(1)})
+    await_line(first, "web: created")
+    second = shop.start("--wait", services={"web": shop.server(2)})
+    await_line(second, "waiting for an earlier apply")
+    shop.heal_servers()
+    await_end(first, 0)
+    await_end(second, 0)
+    assert shop.starts() == ["1", "2"]
+
+
+def test_both_migrations_run_if_the_first_file_still_waits_for_its_database(shop):
+    def release(version):
+        return {"services": {"db": shop.server(0)}, "jobs": shop.migration(version, depends_on=["db"])}
+
+    shop.finish_migrations()
+    first = shop.start("--wait", **release(1))
+    await_line(first, "db: created")
+    second = shop.start("--wait", **release(2))
+    await_line(second, "waiting for an earlier apply")
+    shop.heal_servers()
+    await_end(first, 0)
+    await_end(second, 0)
+    assert shop.migrations() == ["begin 1", "end 1", "begin 2", "end 2"]
+
+
+@pytest.mark.slow
+def test_a_rolling_update_and_a_slow_stop_count_as_progress(shop):
+    """Each of the two takes longer than a run may stand still."""
+    stubborn = {"command": ["sh", "-c", "trap '' TERM; exec sleep 600"], "stop_grace_period": "12s", "data": True}
+    shop.apply(*WAIT, services={"db": program(0, **stubborn), "web": program(0, replicas=4)})
+    services = {"db": program(1, data=True), "web": program(1, replicas=4, depends_on=["db"]), "last": program(1, depends_on=["web"])}
+    first = shop.start("--wait", services=services)
+    await_line(first, "db: updated")
+    second = shop.start("--timeout=1s", services={"last": program(2)})
+    await_end(first, 0)
+    await_end(second, 0)
+    assert shop.versions("last") == [2]
+
+
+CHANGES_BY_HAND = {"update": ["update", "web", "--env", "VERSION=2"], "scale": ["scale", "web", "1"]}
+
+
+@pytest.mark.parametrize("change", CHANGES_BY_HAND)
+def test_an_apply_fails_if_its_service_is_changed_before_it_is_awaited(shop, change):
+    deploy = shop.start("--wait", services={"db": shop.server(0), "web": program(1, replicas=2)})
+    await_line(deploy, "web: created")
+    do(shop.cluster, *CHANGES_BY_HAND[change])
+    shop.heal_servers()
+    assert "is ready" not in await_end(deploy, 6).replace("is ready, and", "")
 
 
 def test_an_apply_writes_no_keys(shop):
@@ -149,7 +218,6 @@ def test_an_apply_lets_a_migration_finish(shop):
     await_(shop.migrations, "the first migration runs")
     second = shop.start("--wait", jobs=shop.migration(2))
     await_line(second, "waiting for the running job migrate")
-    assert "try again later" in shop.apply("--wait", "--timeout=1s", jobs=shop.migration(3), status=6)
     assert "would be replaced" in shop.apply("--dry-run", jobs=shop.migration(3))
     shop.finish_migrations()
     await_end(first, 0)
@@ -157,15 +225,71 @@ def test_an_apply_lets_a_migration_finish(shop):
     assert shop.migrations() == ["begin 1", "end 1", "begin 2", "end 2"]
 
 
-def test_the_good_file_takes_back_a_release_that_waits_for_its_first_migration(shop):
-    good = {"web": program(1)}
-    shop.apply(services=good)
-    first = shop.start(services={"web": program(2, depends_on=["migrate"])}, jobs=shop.migration(2))
+@pytest.mark.slow
+def test_an_apply_with_a_timeout_goes_on_beside_a_long_migration_unless_it_would_stop_it(shop):
+    shop.apply(services={"web": program(1)})
+    first = shop.start("--wait", services={"web": program(2, depends_on=["migrate"])}, jobs=shop.migration(2))
     await_(shop.migrations, "the migration runs")
-    assert shop.apply(services=good) == "web: unchanged\nmigrate: no longer in the file; --prune stops it\n"
+    assert "try again later" in shop.apply("--timeout=1s", jobs=shop.migration(3), status=6)
+    assert "web: unchanged" in shop.apply("--timeout=1s", services={"web": program(1)})
     shop.finish_migrations()
-    assert "web: left to the later apply" in await_end(first, 0)
-    assert shop.versions("web") == [1]
+    assert "a later apply of shop has taken over" in await_end(first, 6)
+    assert shop.versions("web") == [1] and shop.migrations() == ["begin 2", "end 2"]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("election", ["none", "before the good file", "after the good file"])
+def test_the_good_file_stays_if_it_is_applied_during_a_migration(shop, election):
+    shop.heal_servers()
+    good = {"web": shop.server(1)}
+    shop.apply(*WAIT, services=good)
+    first = shop.start("--wait", services={"web": shop.server(2, depends_on=["migrate"])}, jobs=shop.migration(2))
+    await_(shop.migrations, "the migration runs")
+    if election == "before the good file":
+        first.send_signal(signal.SIGSTOP)  # so that the later run is the first to reach the new leader
+        shop.cluster.queens[0].restart()
+    second = shop.start("--wait", "--prune", services=good)
+    await_line(second, "hive: waiting")
+    first.send_signal(signal.SIGCONT)
+    if election == "after the good file":
+        shop.cluster.queens[0].restart()
+    shop.finish_migrations()
+    await_end(first, 0)
+    await_end(second, 0)
+    assert shop.starts() == ["1", "2", "1"] and shop.migrations() == ["begin 2", "end 2"]
+
+
+@pytest.mark.slow
+def test_a_leader_knows_all_runs_five_seconds_after_its_election(shop):
+    def is_complete():
+        report = {"application": "other", "phase": "done", "names": [], "jobs": [], "prunes": False}
+        return shop.cluster.request("POST", "/applies", report).json()["complete"]
+
+    assert is_complete() or shop.cluster.queens[0].health()["term"] > 1
+    shop.cluster.queens[0].restart()
+    shop.cluster.await_leader()
+    assert not is_complete()
+    shop.cluster.queens[0].restart()
+    leader = shop.cluster.await_leader()
+    await_(lambda: leader.health()["now_ms"] - leader.health()["transitions"][-1]["time_ms"] > 5000, "it has led for 5 s")
+    assert is_complete()
+
+
+@pytest.mark.slow
+@pytest.mark.xdist_group("releases")
+@pytest.mark.parametrize("old", ["earlier", "later"])
+def test_a_migration_is_not_ended_beside_a_client_of_1_5(shop, old):
+    clients = {"earlier": HIVE, "later": HIVE, old: V1_5.program()}
+    first = shop.start("--wait", client=clients["earlier"], **shop.release(1))
+    await_(shop.migrations, "the first migration runs")
+    second = shop.start("--wait", client=clients["later"], **shop.release(2))
+    await_line(second, "waiting for the running job migrate")
+    with pytest.raises(subprocess.TimeoutExpired):
+        first.wait(12)  # longer than a run may stand still
+    shop.finish_migrations()
+    await_end(second, 0)
+    await_end(first, 0 if old == "earlier" else 6)
+    assert shop.versions("web") == [2] and shop.migrations() == ["begin 1", "end 1", "begin 2", "end 2"]
 
 
 def test_the_named_command_ends_the_wait_for_a_migration(shop):
@@ -196,7 +320,9 @@ def test_an_apply_continues_one_that_was_interrupted_during_the_migration(shop):
     first = shop.start("--wait", **shop.release(1))
     await_(shop.migrations, "the migration runs")
     first.send_signal(signal.SIGINT)
+    first.wait()
     second = shop.start("--wait", **shop.release(1))
+    assert second.stdout.readline() == "db: unchanged\n"  # without a wait for the run that has ended
     await_line(second, "migrate: unchanged")
     shop.finish_migrations()
     assert "web: created" in await_end(second, 0)
@@ -220,51 +346,39 @@ def test_of_two_healthy_applies_both_succeed_and_the_later_file_runs(shop, momen
     assert log[1::2] == [line.replace("begin", "end") for line in log[::2]] and len(set(log)) == len(log)
 
 
-def test_an_apply_whose_slow_service_is_replaced_waits_for_the_later_one(shop):
-    check = {"command": f"test -e {shop.folder}/go"}
-
-    def services(version):
-        needs_web = program(version, depends_on=["web"])
-        return {"web": program(version, check=check), "worker": needs_web, "spare": {**needs_web, "replicas": 0}}
-
-    first = shop.start("--wait", "--json", services=services(1))
+@pytest.mark.slow
+@pytest.mark.parametrize("web", [{}, {"depends_on": ["db"]}], ids=["all changes made", "a change left"])
+def test_the_same_file_succeeds_twice_although_a_service_takes_long_to_start(shop, web):
+    services = {"db": shop.server(0), "web": program(0, **web)}
+    first = shop.start("--wait", services=services)
     await_line(first, "health check has not succeeded")
-    second = shop.start("--wait", services=services(2))
-    await_line(first, "a later apply of shop has begun")
-    (shop.folder / "go").touch()
-    output = await_end(first, 0)
-    assert shop.task("worker")["running"] == 1
-    report = json.loads(output[output.index("{"):])["tasks"]
-    assert [(task["name"], task["action"]) for task in report] == [("web", "create"), ("worker", "keep"), ("spare", "keep")]
-    await_end(second, 0)
-    assert shop.versions("web", "worker") == [2, 2]
+    second = shop.start("--wait", services=services)
+    shop.apply("--wait", "--timeout=12s", services=services, status=9)
+    shop.heal_servers()
+    await_end(first, 0)
+    assert "created" not in await_end(second, 0)
 
 
 @pytest.mark.slow
-def test_two_applies_succeed_although_a_service_takes_long_to_start(shop):
-    check = {"command": f"test -e {shop.folder}/go"}
-    services = {"db": program(0, check=check), "web": program(0, depends_on=["db"])}
-    first = shop.start("--wait", services=services)
-    await_line(first, "health check has not succeeded")
-    with pytest.raises(subprocess.TimeoutExpired):
-        first.wait(15)
-    second = shop.start("--wait", services=services)
-    await_line(second, "db: unchanged")
-    (shop.folder / "go").touch()
+def test_a_fix_ends_a_broken_deploy_and_its_repetition(shop):
+    broken = {"db": shop.server(1), "web": program(1, depends_on=["db"])}
+    first = shop.start("--wait", services=broken)
+    await_line(first, "db: created")
+    second = shop.start("--wait", services=broken)
+    await_line(second, "waiting for an earlier apply")
+    shop.apply(*WAIT, services={"db": program(2), "web": program(2, depends_on=["db"])})
+    await_end(first, 6)
+    await_end(second, 6)
+    assert shop.versions("db", "web") == [2, 2]
+
+
+@pytest.mark.slow
+def test_an_apply_that_was_overtaken_succeeds_if_its_services_come_up_as_it_describes_them(shop):
+    first = shop.start("--wait", services={"db": shop.server(0)})
+    await_line(first, "db: created")
+    shop.apply(services={"db": shop.server(0), "web": program(2)})
+    shop.heal_servers()
     await_end(first, 0)
-    await_end(second, 0)
-
-
-def test_an_apply_that_has_given_way_fails_if_the_later_update_is_rolled_back(shop):
-    never = {"command": "false"}
-    shop.apply(*WAIT, services={"web": program(0)})
-    first = shop.start("--wait", services={"web": program(1, check=never)})
-    await_line(first, "health check has not succeeded")
-    shop.apply(services={"web": program(2, check=never)})
-    await_line(first, "a later apply of shop has begun")
-    do(shop.cluster, "rollback", "web", "--to=1")
-    assert first.wait(PATIENCE_S) != 0
-    assert shop.versions("web") == [0]
 
 
 @pytest.mark.slow
@@ -302,8 +416,7 @@ def test_an_apply_that_was_stuck_changes_nothing_after_a_later_one(shop, change,
     stuck = shop.start("--wait", **sections)
     await_line(stuck, "is waiting")
     shop.apply(*WAIT, **later)
-    start_drone(shop.cluster, "--label=disk=ssd")
-    assert "another command has taken over" in await_end(stuck, 6)
+    assert "a later apply of shop has taken over" in await_end(stuck, 6)
     assert "would" not in shop.apply("--dry-run", **later)
 
 
@@ -325,7 +438,7 @@ def test_other_commands_and_other_files_do_not_stop_a_deploy(shop):
     await_(shop.migrations, "the migration runs")
     do(shop.cluster, "update", "db", "--env", "OTHER=1")
     do(shop.cluster, "run", "-w", "--job", "--name=report", "--env", "HIVE_APPLICATION=shop", "true")
-    shop.apply(services={"other": program(5)})
+    assert "waiting" not in shop.apply(services={"other": program(5)})
     shop.finish_migrations()
     await_end(deploy, 0)
     assert shop.versions("web", "other") == [1, 5]
@@ -340,7 +453,7 @@ def test_an_apply_that_was_suspended_changes_nothing_after_a_later_one(shop):
     first.send_signal(signal.SIGSTOP)
     shop.apply(*WAIT, services=services(2))
     first.send_signal(signal.SIGCONT)
-    assert "another command has taken over" in await_end(first, 6)
+    assert "a later apply of shop has taken over" in await_end(first, 6)
     assert shop.versions("web") == [2]
 
 
@@ -355,3 +468,19 @@ def test_the_same_file_is_applied_again_after_rollbacks_and_after_down(shop):
         assert shop.versions("web") == [3]
     do(shop.cluster, "down", shop.write(services={"web": program(3)}))
     assert "web: created" in shop.apply(*WAIT, services={"web": program(3)})
+
+
+def test_a_restore_names_the_jobs_that_may_have_changed_the_data(shop):
+    shop.finish_migrations()
+    shop.apply(*WAIT, jobs={"older": DONE})
+    jobs = {"older": DONE, "dump": {**DONE, "data": True}, "nightly": {**DONE, **SCHEDULE}, **shop.migration(1, depends_on=["db"])}
+    release = {"services": {"db": program(0, data=True)}, "jobs": jobs}
+    shop.apply(*WAIT, **release)
+    for name in "db.1", "dump.1":
+        do(shop.cluster, "data", "save", name, f"{shop.folder}/{name}.tar")
+    assert "shop/dump'" not in do(shop.cluster, "data", "restore", "dump.1", f"{shop.folder}/dump.1.tar")
+    commands = re.findall(r"'hive (restart .*?)'", do(shop.cluster, "data", "restore", "db.1", f"{shop.folder}/db.1.tar"))
+    assert set(commands) - {"restart --wait shop/dump"} == {"restart --wait shop/migrate"}
+    assert "migrate: unchanged" in shop.apply(*WAIT, **release) and len(shop.migrations()) == 2
+    do(shop.cluster, "restart", "--wait", "shop/migrate")
+    assert "migrate: unchanged" in shop.apply(*WAIT, **release) and len(shop.migrations()) == 4
