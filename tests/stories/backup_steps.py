@@ -2,9 +2,11 @@
 
 import pathlib
 
+import record
+from deploy_steps import migrate
 from owner_steps import discard_old_copies
 from shell import Wrong
-from step import step
+from step import in_application, step
 from user import BLOG
 
 
@@ -26,6 +28,21 @@ def interrupt_backup(user):
 def restore(user):
     """The user puts the rows of the last backup back, on purpose. The database may have had another owner then."""
     user.restore_database(user.older_backup())
+
+
+@step(in_application)
+def restore_before_migration(user):
+    """The user restores a backup that lacks the last migration, and pastes the command that runs the migration again."""
+    backup = user.back_up()
+    migrate(user)
+    result = user.restore_database(backup)
+    commands = [command for command in result.quoted() if command.endswith("/migrate")]
+    if not commands:
+        raise Wrong("silent", f"the restore does not name the migration:\n{result.said}")
+    first_line = len(record.read(user.shell))
+    user.shell.paste(result, commands[0]).require_success()
+    if not any(line.event == "succeeded" for line in record.read(user.shell)[first_line:]):
+        raise Wrong("advice", f"'{commands[0]}' has ended, but the migration has not run again")
 
 
 @step()

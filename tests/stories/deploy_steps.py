@@ -1,5 +1,6 @@
 """Steps in which the user deploys."""
 
+from record import BROKEN_S
 from shell import Wrong
 from step import in_application, step
 
@@ -36,11 +37,13 @@ def roll_back(user):
 def undo_bad_deploy(user):
     """A deploy fails its health check, and the good file is applied while the first command still waits."""
     good = user.known.version
-    bad = user.shell.start("bad", user.new_version(check="false"))
+    command = user.new_version()
+    user.set_delay(f"db={user.known.version}", BROKEN_S)
+    bad = user.shell.start("bad", command)
     user.shell.repeat(f"[ -e started-{user.known.version} ]")
     user.known.version = good
     user.deploy(user.write_file())
-    user.shell.interrupt(bad)
+    user.shell.finish(bad)
 
 
 @step(in_application)

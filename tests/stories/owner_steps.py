@@ -32,7 +32,19 @@ def change_owner_and_return(user):
     """The user returns to the first owner without having written a row."""
     change_owner(user)
     user.check_services()
+    user.known.changes += 1  # Hive keeps the copy of a service, and so it may ask
     change_owner(user)
+
+
+@step(lambda known: not known.owner and has_no_blog(known) and known.application not in known.left_at)
+def try_out_on_original(user):
+    """The database moves into the application, and writes nothing. The user then tries a service outside, and deletes its data."""
+    change_owner(user)
+    user.stop()
+    user.shell.run("hive run --name db --data -- sleep 9999")
+    user.shell.repeat("hive tasks db | grep -qE \"'hive data adopt|1 of 1 up\"")
+    user.shell.run("hive stop --wait db && hive data delete /db.1")
+    user.start(user.known.owner)
 
 
 def hand_over_data(user, old, new):

@@ -26,7 +26,7 @@ POSTLUDE = ")"
 
 
 class Wrong(Exception):
-    """A wrong ending. Its kind is one of: rows, version, late, failed, question, unwell, silent, advice, keys, job."""
+    """A wrong ending. Its kind is one of: rows, version, status, late, failed, question, unwell, silent, advice, keys, job."""
 
     def __init__(self, kind, text):
         super().__init__(text)

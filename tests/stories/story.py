@@ -8,12 +8,14 @@ import random
 import backup_steps  # noqa: F401 (these modules fill STEPS)
 import deploy_steps  # noqa: F401
 import machine_steps  # noqa: F401
+import overlap_steps  # noqa: F401
 import owner_steps  # noqa: F401
+import record
 import upgrade_steps
 from processes import free_ports, releasing_ports
 from shell import Shell, Wrong
-from step import STEPS
-from user import ALONE, MOST_QUEENS, User
+from step import STEPS, name_of
+from user import ALONE, MOST_QUEENS, Knowledge, User
 
 BEGINNINGS = {"alone": ALONE, "shop": "shop"}  # the first word of a story, and the first owner of its database
 
@@ -28,16 +30,19 @@ class Ending:
 
     def fault(self):
         """Returns what two endings share if they probably show the same fault."""
-        return self.kind, self.words[-1]
+        return self.kind, name_of(self.words[-1])
 
 
-def draw(seed, without):
-    """Yields the beginning of a story, and then steps without end."""
+def draw(seed, names):
+    """Yields the beginning of a story, and then steps with these names without end."""
     dice = random.Random(seed)
-    names = sorted(set(STEPS) - set(without))
-    yield dice.choice(sorted(BEGINNINGS))
+    names = sorted(names)
+    beginning = dice.choice(sorted(BEGINNINGS))
+    can_begin_alone = any(STEPS[name].weight and STEPS[name].is_possible(Knowledge()) for name in names)
+    yield beginning if can_begin_alone else "shop"
     while True:
-        yield from dice.choices(names, [STEPS[name].weight for name in names], k=100)
+        for name in dice.choices(names, [STEPS[name].weight for name in names], k=100):
+            yield f"{name}:{dice.randrange(1_000_000)}" if STEPS[name].throws_dice else name
 
 
 def take(user, word, earlier_programs):
@@ -49,8 +54,11 @@ def take(user, word, earlier_programs):
         else:
             user.shell.run(user.launch_command())
         user.start(BEGINNINGS[word])
+    elif STEPS[name_of(word)].throws_dice:
+        STEPS[name_of(word)].take(user, random.Random(word))
     else:
         STEPS[word].take(user)
+    record.check_statuses(user.shell)
     user.check_services()
     user.write_row()
     if not user.not_upgraded:  # 1.4.0 warns of a replaced copy
@@ -75,7 +83,7 @@ def play(programs, words, length, earlier_programs=None):
             for word in words:
                 if len(taken) > length:
                     break
-                if word in BEGINNINGS or STEPS[word].is_possible(user.known):
+                if word in BEGINNINGS or STEPS[name_of(word)].is_possible(user.known):
                     taken.append(word)
                     take(user, word, earlier_programs)
         except Wrong as wrong:
@@ -84,10 +92,10 @@ def play(programs, words, length, earlier_programs=None):
         return Ending(taken, user.questions, shell.script())
 
 
-def play_seed(programs, seed, length, without, earlier_programs):
+def play_seed(programs, seed, length, names, earlier_programs):
     if not earlier_programs:
-        return play(programs, draw(seed, without), length)
-    later_steps = itertools.islice(draw(seed, without), 1, 1 + length)
+        return play(programs, draw(seed, names), length)
+    later_steps = itertools.islice(draw(seed, names), 1, 1 + length)
     words = [*upgrade_steps.draw(random.Random(seed)), *later_steps, *upgrade_steps.RESTORES]
     return play(programs, words, len(words), earlier_programs)
 

@@ -11,15 +11,15 @@ import os
 import pathlib
 import time
 
+import record
 from cluster import PATIENCE_S
 from shell import Wrong
 
 ALONE = ""
 BLOG = "blog"
+SERVICES = ("db", "queue")
 MOST_QUEENS = 3
 READ_ROWS = "[ ! -e $HIVE_DATA/rows ] || sed s/^/row:/ $HIVE_DATA/rows"
-SERVER = ["sh", "-c", 'touch "$HIVE_STORY/started-$VERSION"; exec sleep 9999']
-MIGRATION = ["sh", "-c", 'cd "$HIVE_STORY"; touch begun-$SCHEMA; while [ -e slow-$SCHEMA ]; do sleep 0.3; done; touch migrated-$SCHEMA']
 
 
 def owner_of(entry):
@@ -60,6 +60,8 @@ class User:
         self.not_upgraded = set()  # the nodes, and "clients", that still run an earlier release
         self.questions = 0
         self.last_number = 0
+        self.service_versions = {0: {"db": 0}}  # for each version of the file, the version of each of its services
+        shell.run(f"cat >deploy <<'END' && chmod +x deploy\n{record.DEPLOY}\nEND")
 
     def new_number(self):
         """Returns a number that no row, version or cluster of the story has yet."""
@@ -125,23 +127,34 @@ class User:
 
     # The application's file.
 
-    def new_version(self, **options):
-        """Gives each service 300 kB of new files of its own. Returns the command that applies this version."""
-        version = self.known.version = self.new_number()
-        self.shell.run(f"mkdir v{version} && for name in db queue; do head -c 300000 /dev/urandom >v{version}/$name.bin; done")
-        return self.write_file(**options)
+    def new_version(self, changed=SERVICES):
+        """Gives each changed service 300 kB of new files of its own. Returns the command that applies this version."""
+        known, version = self.known, self.new_number()
+        self.service_versions[version] = {**self.service_versions[known.version], **dict.fromkeys(changed, version)}
+        self.shell.run(f"mkdir v{version} && for name in {' '.join(changed)}; do head -c 300000 /dev/urandom >v{version}/$name.bin; done")
+        for name in set(SERVICES) - set(changed):
+            self.shell.run(f"cp -p v{known.version}/{name}.bin v{version}")
+        known.version = version
+        return self.write_file()
 
-    def write_file(self, check="true"):
+    def set_delay(self, part, seconds):
+        self.shell.run(f"echo {seconds} >delay-{part}")
+
+    def write_file(self):
         """Writes the file of the present version, and returns the command that applies it."""
-        known = self.known
-        common = {"command": SERVER, "data": True, "environment": ["HIVE_STORY", f"VERSION={known.version}"]}
-        services = {"db": {**common, "files": ["db.bin"], "check": {"command": check}}, "queue": {**common, "files": ["queue.bin"]}}
+        known, services = self.known, {}
+        parts = dict(self.service_versions[known.version])
+        for name in SERVICES:
+            services[name] = {"command": [*record.SERVER, name], "data": True, "files": [f"{name}.bin"], "check": record.IS_READY,
+                              "environment": ["HIVE_STORY", f"VERSION={parts[name]}"]}
         content = {"name": known.application, "services": services}
         if known.schema:
-            content["jobs"] = {"migrate": {"command": MIGRATION, "environment": ["HIVE_STORY", f"SCHEMA={known.schema}"], "depends_on": ["db"]}}
+            parts["migrate"] = known.schema
+            migration = {"command": record.MIGRATION, "environment": ["HIVE_STORY", f"SCHEMA={known.schema}"], "depends_on": ["db"]}
+            content["jobs"] = {"migrate": migration}
             services["queue"]["depends_on"] = ["migrate"]
         self.shell.run(f"cat >{known.file()} <<'END'\n{json.dumps(content)}\nEND")
-        return f"hive apply {known.file()} --wait"
+        return f"./deploy {known.file()} " + " ".join(f"{name}={version}" for name, version in parts.items())
 
     def deploy(self, command):
         self.shell.run(command)
@@ -271,9 +284,10 @@ class User:
 
     def check_services(self):
         known = self.known
-        self.check_service(self.service(), known.running_version if known.owner else 0, known.rows)
+        versions = self.service_versions[known.running_version if known.owner else 0]
+        self.check_service(self.service(), versions["db"], known.rows)
         if known.owner:
-            self.check_service(f"{known.owner}/queue", known.running_version, [])
+            self.check_service(f"{known.owner}/queue", versions["queue"], [])
         if known.blog_rows is not None:
             self.check_service(self.service(BLOG), 0, known.blog_rows)
 

@@ -30,6 +30,12 @@ def test_a_seeded_story_ends_right(seed):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("words", ["shop,overlap:908939", "shop,restore_before_migration", "alone,try_out_on_original"])
+def test_a_story_that_ended_wrong_in_1_5_ends_right(words):
+    assert_ends_right("--play", words)
+
+
+@pytest.mark.slow
 def test_a_story_that_begins_on_1_4_ends_right():
     """The database returns to its first owner, and then gets the rows of a backup in which db.1.tar is only the original."""
     upgrade = "back_up_before_upgrade,upgrade_queen,upgrade_queen,upgrade_queen,upgrade_drone,upgrade_drone,upgrade_clients"
