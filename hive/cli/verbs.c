@@ -287,7 +287,8 @@ const struct hive_command cli_verbs[] = {
          "be \"-\". They open DIR as a starting queen does, which removes an incomplete last write, and a "
          "damaged snapshot that is not needed.\n\nTo start a new cluster from a backup, use 'launcher "
          "--restore FILE' or 'hive --queen --restore FILE'. A snapshot does not contain the data of "
-         "services: 'hive backup' saves everything. See docs/backups.md.",
+         "services: 'hive backup' saves everything, and 'verify FOLDER' checks all files of its newest "
+         "backup. See docs/backups.md.",
      .arguments_min = 2, .arguments_max = 2,
      .examples = "hive snapshot save hive.snapshot\n    Save a backup\nhive snapshot verify hive.snapshot\n  "
                  "  Check it, and show what it contains\n",

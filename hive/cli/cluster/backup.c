@@ -7,6 +7,7 @@
 
 #include "base/json.h"
 #include "base/usage.h"
+#include "cli/cluster/backup_sums.h"
 #include "cli/cluster/snapshot.h"
 #include "cli/seek.h"
 #include "cli/tasks/data_hold.h"
@@ -300,6 +301,18 @@ static int save_data(struct backup *backup, cJSON *entry)
     return HIVE_EXIT_OK;
 }
 
+/* Writes the checksums of the finished backup. All instances run again by now, so the reading costs them no
+ * time. */
+static enum hive_exit write_sums(const struct backup *backup)
+{
+    struct hive_buffer sums = {0};
+    enum hive_exit status = backup_sums_compute(backup->directory, backup->contents, &sums);
+    if (!status)
+        status = write_file(backup, BACKUP_SUMS, sums.data);
+    hive_buffer_finish(&sums);
+    return status;
+}
+
 static int save_all(struct backup *backup)
 {
     int status = make_directory(backup->directory);
@@ -321,7 +334,7 @@ static int save_all(struct backup *backup)
     if (!status)
         status = write_file(backup, BACKUP_CONTENTS, text);
     cJSON_free(text);
-    return status;
+    return status ? status : (int)write_sums(backup);
 }
 
 /* ---- the folder ---- */

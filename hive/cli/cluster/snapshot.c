@@ -9,9 +9,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/file.h"
+#include "base/json.h"
+#include "cli/cluster/backup_sums.h"
 #include "cli/progress.h"
 #include "cli/seek.h"
 #include "cli/tasks/save_target.h"
+#include "client/backup_folder.h"
 #include "hive/api.h"
 #include "hive/clock.h"
 #include "hive/file.h"
@@ -21,6 +25,7 @@
 #include "hive/random.h"
 #include "queen/force_new_cluster.h"
 #include "queen/recover.h"
+#include "store/directory.h"
 #include "store/disk.h"
 #include "store/store.h"
 
@@ -145,12 +150,67 @@ static enum hive_exit verify_directory(const struct snapshot *snapshot, const ch
     return exit_status;
 }
 
+/* Returns true if the directory is a backup of `hive backup`, or a folder of such backups, and is not the data
+ * directory of a queen. */
+static bool is_backup_folder(const char *path)
+{
+    struct hive_strings names = {0};
+    bool has_backups = backup_folder_list(path, &names) != 0;
+    hive_strings_finish(&names);
+    return !file_exists_in(path, DIRECTORY_IDENTITY_NAME) &&
+           (has_backups || file_exists_in(path, BACKUP_CONTENTS) || file_exists_in(path, BACKUP_SUMS));
+}
+
+/* Checks all files of the backup in `directory`, and loads its snapshot into `content`. */
+static enum hive_exit check_backup(const char *directory, struct raft_snapshot *content)
+{
+    struct hive_error error = {{0}};
+    cJSON *contents = backup_folder_read(directory, &error);
+    if (!contents)
+        return cli_fail(HIVE_EXIT_FAILED, "cannot use %s/" BACKUP_CONTENTS ": %s", directory, error.message);
+    const cJSON *entry, *left_out = hive_json_find(contents, "left_out");
+    cJSON_ArrayForEach(entry, left_out)
+        cli_notice("%s was left out when this backup was made", json_text(entry, "name"));
+    enum hive_exit status = backup_sums_check(directory, contents);
+    char *path = hive_format("%s/" BACKUP_SNAPSHOT, directory);
+    if (status != HIVE_EXIT_FAILED && queen_verify_backup(path, content, &error))
+        status = cli_fail(HIVE_EXIT_FAILED, "%s", error.message);
+    if (status == HIVE_EXIT_INCOMPLETE)
+        cli_fail(status,
+                 "%s has a good snapshot, and all its files with their sizes. It has no " BACKUP_SUMS
+                 ", like backups from before 1.6.0, so only a restore can check the contents of those files",
+                 directory);
+    free(path);
+    cJSON_Delete(contents);
+    return status;
+}
+
+/* Verifies the backup that a restore from `path` would take. */
+static enum hive_exit verify_backup(const struct snapshot *snapshot, const char *path)
+{
+    struct hive_error error = {{0}};
+    char *directory = backup_folder_find(path, &error);
+    if (!directory)
+        return cli_fail(HIVE_EXIT_FAILED, "%s", error.message);
+    struct raft_snapshot *content = hive_calloc(1, sizeof *content);
+    enum hive_exit status = check_backup(directory, content);
+    if (!status)
+        status = print_file(snapshot, directory, "good:", content);
+    char *other = backup_folder_describe_other_data(directory);
+    if (other)
+        cli_notice("warning: %s", other);
+    free(other);
+    free(content);
+    free(directory);
+    return status;
+}
+
 static enum hive_exit verify(const struct snapshot *snapshot, const char *path)
 {
     struct stat status;
     bool exists = stat(path, &status) == 0;
     if (exists && S_ISDIR(status.st_mode))
-        return verify_directory(snapshot, path);
+        return is_backup_folder(path) ? verify_backup(snapshot, path) : verify_directory(snapshot, path);
     if (exists ? S_ISFIFO(status.st_mode) : strcmp(path, "-") == 0)
         return cli_fail(HIVE_EXIT_USAGE, "a pipe cannot be verified: write the backup to a file first");
     struct raft_snapshot *content = hive_calloc(1, sizeof *content);

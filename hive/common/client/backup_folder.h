@@ -1,10 +1,11 @@
 /* The folder of `hive backup`. It has one directory for each backup, such as 000007_2026-12-29_0130, whose
  * number gives the order even if a clock was wrong. A backup gets that name once it is complete. Thread-safe.
  *
- *     contents.json   the entries of GET /data, and the drones that had them; written last
+ *     contents.json   the entries of GET /data, and the drones that had them
  *     snapshot        as `hive snapshot save` writes it
  *     NAME.tar        as `hive data save` writes it, with '+' after the application
- *     tls/            ca.pem, ca-key.pem and token, if the cluster makes its own certificates */
+ *     tls/            ca.pem, ca-key.pem and token, if the cluster makes its own certificates
+ *     SHA256SUMS      the checksums of all these files; missing in backups from before 1.6.0 */
 #ifndef CLIENT_BACKUP_FOLDER_H
 #define CLIENT_BACKUP_FOLDER_H
 
@@ -13,6 +14,7 @@
 
 #define BACKUP_CONTENTS "contents.json"
 #define BACKUP_SNAPSHOT "snapshot"
+#define BACKUP_SUMS     "SHA256SUMS"
 
 /* Appends the names of the backups in the folder, oldest first. Returns the number of the newest, or 0. */
 long backup_folder_list(const char *folder, struct hive_strings *names);

@@ -8,7 +8,7 @@ import signal
 import subprocess
 
 import pytest
-from cluster import HIVE, PATIENCE_S, SLOWNESS, await_
+from cluster import HIVE, PATIENCE_S, SLOWNESS, await_, hive
 from data_apps import WAIT, advice, application, await_waiting, do
 from hosts import needs_hosts, open_network
 from programs import start_drone, verb
@@ -270,8 +270,50 @@ def test_the_authority_and_the_token_return(tmp_path):
         shutil.copy(files / "ca.pem", tmp_path)
         client(first, "put", "colour", "blue")
         client(first, "backup", str(tmp_path / "backups"))
+        assert_all_damage_is_found(tmp_path / "backups", {"tls/ca.pem", "tls/ca-key.pem", "tls/token"})
         queen.send_signal(signal.SIGKILL)
         queen.wait()
         start(second, f"--restore={tmp_path}/backups")
         assert client(second, "get", "colour").strip() == "blue"
         assert "--join" in client(second, "token")
+
+
+def flip_a_bit(path):
+    content = bytearray(path.read_bytes())
+    content[len(content) // 2] ^= 1
+    path.write_bytes(content)
+
+
+DAMAGES = {
+    "flipped": flip_a_bit,
+    "cut": lambda path: os.truncate(path, path.stat().st_size // 2),
+    "emptied": lambda path: os.truncate(path, 0),
+    "deleted": pathlib.Path.unlink,
+}
+
+
+def assert_all_damage_is_found(folder, names):
+    """Damages each file of the newest backup in each way. The backup must have at least the files with these names."""
+    newest = backups(folder)[-1]
+    files = [path for path in newest.rglob("*") if path.is_file()]
+    assert {str(path.relative_to(newest)) for path in files} >= names
+    for path in files:
+        whole = path.read_bytes()
+        for name, damage in DAMAGES.items():
+            damage(path)
+            for given in folder, newest:
+                result = hive("snapshot", "verify", str(given))
+                has_no_sums = (path.name, name) == ("SHA256SUMS", "deleted")
+                assert result.returncode == (8 if has_no_sums else 1) and not result.stdout, (path, name, result)
+                assert path.name == "contents.json" or path.name.encode() in result.stderr, (path, name, result)
+            path.write_bytes(whole)
+    assert hive("snapshot", "verify", str(folder)).stdout.startswith(f"good: {newest}: index".encode())
+
+
+def test_verify_finds_any_damage_of_a_backup_without_a_cluster(shop, tmp_path):
+    folder = tmp_path / "backups"
+    for _ in range(2):
+        shop.do("backup", folder)
+    shop.cluster.stop()
+    assert_all_damage_is_found(folder, {"contents.json", "snapshot", "db.1.tar", "SHA256SUMS"})
+    subprocess.run(["sha256sum", "--check", "--quiet", "SHA256SUMS"], cwd=backups(folder)[-1], check=True)
