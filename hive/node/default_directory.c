@@ -49,13 +49,32 @@ static bool is_of_cluster(const char *directory, const struct hive_join_token *t
     return is_same;
 }
 
+/* Returns true if a node that joins with `token` may continue in the directory. After a leak, the operator
+ * deletes a drone's certificates, and the drone needs the rest of its directory. */
+static bool fits_token(const struct node_config *config, const char *directory,
+                       const struct hive_join_token *token)
+{
+    if (is_of_cluster(directory, token))
+        return true;
+    if (config->mode == HIVE_MODE_QUEEN)
+        return false;
+    if (!file_exists_in(directory, "tls/ca.pem"))
+        return true;
+    hive_log_warning("not using the data of an earlier address, which has another CA than the token",
+                     LOG_S("directory", directory),
+                     LOG_S("advice",
+                           "if the cluster's secrets were replaced, stop this drone, delete only tls "
+                           "in that directory, and give the directory as --data-dir"));
+    return false;
+}
+
 /* Returns true if the directory has the data of a stopped node that the same command could have started. */
 static bool fits(const struct node_config *config, const char *directory)
 {
     const struct identity *identity = config->identity;
     if (!has_data_of(directory, config->mode))
         return false;
-    if (identity && identity->joining && !is_of_cluster(directory, identity->joining))
+    if (identity && identity->joining && !fits_token(config, directory, identity->joining))
         return false;
     if (config->restore && !file_exists_in(directory, "restored-from"))
         return false;
