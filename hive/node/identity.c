@@ -438,14 +438,22 @@ static int find_origin(struct identity *identity, const struct node_config *conf
         "--insecure does without)");
 }
 
+/* Returns true if the options give a token that takes the place of `stored`. During a change of the token,
+ * `stored` is one of the two tokens in the options. */
+static bool displaces_token(const struct node_config *config, const char *stored)
+{
+    if (config->second_token && strcmp(config->second_token, stored) == 0)
+        return false;
+    return *config->token && strcmp(config->token, stored) != 0;
+}
+
 /* $HIVE_TOKEN may be set for the clients of another cluster, and must not replace the token of this one. */
 static int check_token(const struct identity *identity, const struct node_config *config,
                        struct hive_error *error)
 {
     char stored[HIVE_TOKEN_BYTES];
     if (config->mode != HIVE_MODE_QUEEN || !identity->is_token_of_environment ||
-        hive_token_read(identity->token, stored, NULL) || strcmp(stored, config->token) == 0 ||
-        (config->second_token && strcmp(stored, config->second_token) == 0))
+        hive_token_read(identity->token, stored, NULL) || !displaces_token(config, stored))
         return 0;
     return hive_error_set(error, -EINVAL,
                           "$HIVE_TOKEN differs from the cluster's token in %s: unset it. To change the "
@@ -453,29 +461,34 @@ static int check_token(const struct identity *identity, const struct node_config
                           identity->token);
 }
 
-/* Returns true if the options give a token that is not the one in the file `token`. */
-static bool has_other_token(const struct identity *identity, const struct node_config *config)
+/* Returns true if the options give a token that is not `stored`. */
+static bool has_other_token(const struct node_config *config, const char *stored)
 {
-    char stored[HIVE_TOKEN_BYTES];
-    if (hive_token_read(identity->token, stored, NULL))
-        stored[0] = '\0'; /* a given token must not take the place of a missing one */
     if (config->second_token && strcmp(config->second_token, stored) != 0)
         return true;
     return *config->token && strcmp(config->token, stored) != 0;
 }
 
 /* Refuses a token that was left in the options when the secrets were replaced. The queen would accept it, and
- * so the leaked token would stay valid. */
-static int check_fresh_secrets(const struct identity *identity, const struct node_config *config,
-                               struct hive_error *error)
+ * so the leaked token would be valid again. A forgotten command may run only at the next boot, so every start
+ * is checked. After the first start, a second token is allowed, since a change of the token needs one. */
+static int check_replaced_token(const struct identity *identity, const struct node_config *config,
+                                struct hive_error *error)
 {
-    if (access(identity->fresh, F_OK) != 0 || !has_other_token(identity, config))
+    char stored[HIVE_TOKEN_BYTES];
+    if (access(identity->replaced, F_OK) != 0)
         return 0;
-    return hive_error_set(
-        error, -EINVAL,
-        "%s has new secrets, but this queen was started with another token, which would "
-        "stay valid: remove --token-file, --second-token-file and $HIVE_TOKEN (see " REPLACE_SECRETS_PAGE ")",
-        identity->directory);
+    if (hive_token_read(identity->token, stored, NULL))
+        stored[0] = '\0'; /* a given token must not take the place of a missing one */
+    bool is_first_start = access(identity->certificate, F_OK) != 0;
+    bool is_refused = is_first_start ? has_other_token(config, stored) : displaces_token(config, stored);
+    if (!is_refused)
+        return 0;
+    return hive_error_set(error, -EINVAL,
+                          "the secrets in %s have replaced earlier ones, but this queen was started with "
+                          "another token: remove --token-file, --second-token-file and $HIVE_TOKEN "
+                          "(see " REPLACE_SECRETS_PAGE "). To change the token, see docs/operations.md",
+                          identity->directory);
 }
 
 int identity_open(struct identity *identity, const struct node_config *config, struct hive_error *error)
@@ -489,7 +502,7 @@ int identity_open(struct identity *identity, const struct node_config *config, s
     if (!result)
         result = lock_directory(identity, error);
     if (!result)
-        result = check_fresh_secrets(identity, config, error);
+        result = check_replaced_token(identity, config, error);
     if (!result)
         result = check_token(identity, config, error);
     if (!result)
@@ -573,7 +586,6 @@ int identity_start(struct identity *identity, struct node *node, struct hive_err
         result = identity_save(identity->token, node->config->token, error); /* it may have changed */
     if (result)
         return result;
-    unlink(identity->fresh);
     link_for_clients(identity, is_queen);
     uv_timer_init(node->loop, &identity->timer);
     identity->timer.data = node;

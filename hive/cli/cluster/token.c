@@ -18,7 +18,7 @@ static int write_secrets(const char *directory, struct hive_error *error)
     struct identity identity = {0};
     char token[HIVE_TOKEN_BYTES] = "";
     identity_name_files(&identity, directory);
-    int result = identity_save(identity.fresh, "", error);
+    int result = identity_save(identity.replaced, "", error);
     if (!result)
         result = identity_create_secrets(&identity, token, error);
     identity_finish(&identity);

@@ -22,7 +22,7 @@ void identity_name_files(struct identity *identity, const char *directory)
     identity->second_token = hive_format("%s/second-token", directory);
     identity->connect = hive_format("%s/connect", directory);
     identity->joined = hive_format("%s/joined", directory);
-    identity->fresh = hive_format("%s/fresh", directory);
+    identity->replaced = hive_format("%s/replaced", directory);
     identity->lock = -1;
 }
 
@@ -33,7 +33,7 @@ void identity_finish(struct identity *identity)
     char *const texts[] = {identity->directory,    identity->authority, identity->authority_key,
                            identity->certificate,  identity->key,       identity->token,
                            identity->second_token, identity->connect,   identity->joined,
-                           identity->fresh};
+                           identity->replaced};
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
         free(texts[i]);
     *identity = (struct identity){0};

@@ -9,7 +9,7 @@
  *     node-key.pem
  *     second-token another key of this drone, while the cluster's token is being changed
  *     connect      addresses of queens, for `hive` on this machine
- *     fresh        the first three files are from `hive token new`, and no queen has run with them yet
+ *     replaced     the first three files are from `hive token new`
  *     lock         held while the node runs */
 #ifndef SECURITY_AUTHORITY_H
 #define SECURITY_AUTHORITY_H
@@ -42,8 +42,8 @@ struct identity {
     char *directory, *authority, *authority_key, *certificate, *key, *token, *second_token, *connect;
     /* An empty file that a queen creates before it uses its token to join. */
     char *joined;
-    /* An empty file beside secrets that replace earlier ones. It is removed at the queen's first start. */
-    char *fresh;
+    /* An empty file beside secrets that replace earlier ones. */
+    char *replaced;
     /* The file `joined` exists: the queen's authority and token are those of a cluster that others have
      * formed. */
     bool has_joined;

@@ -287,10 +287,62 @@ def test_a_queen_with_new_secrets_refuses_an_old_token_in_its_options(servers):
     first.do("wait", PATIENT)
     assert status_of(first.address, "GET", "/kv/a", old.read_text()) == 401
 
+
+@needs_hosts
+def test_an_old_token_does_not_return_at_a_later_start(servers):
+    """The operator has started the queen without its token, and has forgotten the command in a crontab."""
+    first = servers[0]
+    old, changed = first.directory / "old", first.directory / "changed"
+    old.write_text("the-token-that-has-leaked")
+    changed.write_text("a-token-for-a-later-change")
+    first.start_node("queen", "--token-file", old)
+    join_options(first)
+    replace_on_queens(first)
+    join_options(first)
     first.stop_node("queen")
-    (first.directory / "next").write_text("a-token-for-a-later-change")
-    first.start_node("queen", "--token-file", new, "--second-token-file", first.directory / "next")
-    first.do("wait", PATIENT)
+    assert "docs/leak.md" in first.refusal("queen", "--token-file", old)
+
+    new = first.directory / "secrets" / "token"
+    for token, second in (new, changed), (changed, new), (changed, None):  # the rounds of "Change the token"
+        first.start_node("queen", "--token-file", token, *(["--second-token-file", second] if second else []))
+        first.do("wait", PATIENT)
+        assert status_of(first.address, "GET", "/kv/a", old.read_text()) == 401
+        first.stop_node("queen")
+
+
+@needs_hosts
+def test_a_drone_finds_the_default_directory_of_its_earlier_address(servers):
+    """As in docs/machines.md, the drone has no --data-dir."""
+    first, moved = servers[:2]
+
+    def start_drone(*options):
+        moved.running["drone"], moved.logs["drone"] = moved.start(*join_options(first)[1], "--allow=exec", "--label=on=h2", *options)
+        moved.await_log("drone", "registered")
+
+    first.start_node("queen")
+    start_drone()
+    start_database(first, moved.host)
+    moved.stop_node("drone")
+    moved.host.change_ip(44)
+    start_drone()
+    replace_on_queens(first)
+    moved.stop_node("drone")
+    (directory,) = (moved.directory / "hive" / "nodes").iterdir()
+    moved.type(steps(4)[1], directory)
+    start_drone()
+    assert list(directory.parent.iterdir()) == [directory]
+    await_rows(first)
+
+    # At the next leak, the operator forgets to delete tls, and then follows the drone's advice.
+    shutil.rmtree(first.directory / "secrets")
+    replace_on_queens(first)
+    moved.stop_node("drone")
+    start_drone()
+    assert f"another CA than the token directory={directory}" in moved.logs["drone"].read_text()
+    moved.stop_node("drone")
+    moved.type(steps(4)[1], directory)
+    start_drone("--data-dir", directory)
+    await_rows(first)
 
 
 @needs_hosts
