@@ -10,14 +10,16 @@
 #include "hive/memory.h"
 #include "hive/splitmix.h"
 
-#define PAUSE_MS       40  /* the pause between a reply and the client's next request */
-#define REPLY_MS       500 /* the wait for a reply before a client tries another replica */
-#define NUDGE_MS       200
-#define NUDGE_EXTRA_MS 2000
-#define MIX_CLIENTS    4
-#define FLOOD_CLIENTS  8
-#define FLOOD_MS       15000
-#define FLOOD_REPLY_MS 3000 /* early retries would bury a slow program */
+#define PAUSE_MS        40  /* the pause between a reply and the client's next request */
+#define REPLY_MS        500 /* the wait for a reply before a client tries another replica */
+#define NUDGE_MS        200
+#define NUDGE_EXTRA_MS  2000
+#define MIX_CLIENTS     4
+#define FLOOD_CLIENTS   8
+#define FLOOD_MS        15000
+#define FLOOD_REPLY_MS  3000 /* early retries would bury a slow program */
+#define REPAIR_TIMEOUTS 2    /* the time for a repair that cannot be observed */
+#define LONG_HISTORY    40   /* after so many answers, any follower may need a long repair */
 
 struct client {
     /* The number of the client's last operation, or 0. */
@@ -302,14 +304,18 @@ struct wait clients_begin_wait(struct trial *trial, int64_t ms)
 {
     struct traffic *traffic = &trial->traffic;
     traffic->tally = (struct tally){0};
-    traffic->repair =
-        (struct repair){.last_old_put = trial->history.count, .last_old_index = traffic->last_index};
+    traffic->repair = (struct repair){.last_old_put = trial->history.count,
+                                      .last_old_index = traffic->last_index,
+                                      .first_new_index = trial->contract.entry_count};
     return (struct wait){.ms = ms, .until_ms = trial->clock_ms + ms};
 }
 
 bool clients_go_on(struct trial *trial, struct wait *wait)
 {
     if (trial->traffic.repair.steps > wait->steps) {
+        int64_t renewed_ms = wait->until_ms - wait->ms;
+        trial->repair_ms += trial->clock_ms - renewed_ms;
+        trial->repair_steps += trial->traffic.repair.steps - wait->steps;
         wait->steps = trial->traffic.repair.steps;
         wait->until_ms = trial->clock_ms + wait->ms;
     }
@@ -343,15 +349,17 @@ bool clients_try(struct trial *trial, enum hive_history_type type, unsigned key,
                        (struct wait){.until_ms = trial->clock_ms + ms, .steps = INT64_MAX});
 }
 
+/* Requires an "ok" as clients_require does. If the messages show no indexes, the steps of a repair may not be
+ * visible, so the wait is longer by `repair_ms`. */
 static void require(struct trial *trial, enum hive_history_type type, unsigned key, unsigned side,
-                    bool needs_repair)
+                    int64_t repair_ms)
 {
     if (trial_is_over(trial))
         return;
     trial->required = type;
     int64_t began_us = trial_now_us(trial), ms = trial_patience_ms(trial->settings->timeout_ms);
-    if (needs_repair && !trial->traffic.last_index) /* the steps of the repair may not be visible */
-        ms += 2 * trial->settings->timeout_ms;
+    if (!trial->traffic.last_index)
+        ms += repair_ms;
     if (keep_trying(trial, type, key, side, clients_begin_wait(trial, ms)) || trial_is_over(trial))
         return;
     trial_give_up(trial, REPLICA_NONE, "no %s succeeded in %.1f s, although %s were connected",
@@ -361,12 +369,13 @@ static void require(struct trial *trial, enum hive_history_type type, unsigned k
 
 void clients_require(struct trial *trial, enum hive_history_type type, unsigned key, unsigned side)
 {
-    require(trial, type, key, side, false);
+    bool may_lag = trial->acknowledged > LONG_HISTORY && trial->traffic.messages;
+    require(trial, type, key, side, may_lag ? REPAIR_TIMEOUTS * trial->settings->timeout_ms : 0);
 }
 
 void clients_require_repair(struct trial *trial, unsigned key, unsigned side)
 {
-    require(trial, PUT, key, side, true);
+    require(trial, PUT, key, side, REPAIR_TIMEOUTS * trial->settings->timeout_ms);
 }
 
 void clients_require_all(struct trial *trial, enum hive_history_type type, unsigned side)

@@ -64,6 +64,7 @@ static void compare_entry(struct trial *trial, int from, const cJSON *status)
         contract->entries[contract->entry_count++] = (struct applied_entry){0};
     }
     struct applied_entry *first = &contract->entries[index];
+    traffic_count_applied(&trial->traffic, from, (uint64_t)index);
     if (!first->replica)
         *first = (struct applied_entry){ONLY(from), id};
     if (first->id == id)
@@ -111,6 +112,8 @@ void contract_on_status(void *context, int from, const cJSON *status)
         free(contract->fields);
         contract->fields = hive_strdup(text);
     }
+    if (strcmp(event, "old-snapshot") == 0 && !contract->old_snapshot)
+        contract->old_snapshot = hive_format("%s, at %s", text, trial_peers(trial, ONLY(from)).text);
     for (size_t i = 0; i < sizeof clauses / sizeof *clauses; i++) {
         if (strcmp(event, clauses[i].name) != 0)
             continue;
@@ -124,6 +127,7 @@ void contract_finish(struct contract *contract)
 {
     free(contract->entries);
     free(contract->fields);
+    free(contract->old_snapshot);
     free(contract->waits);
 }
 

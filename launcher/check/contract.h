@@ -26,6 +26,8 @@ struct contract {
     size_t entry_count;
     /* A message that names the fields of RPCs that are in lower case, or NULL. */
     char *fields;
+    /* A message that describes the first snapshot that has moved a peer's service backwards, or NULL. */
+    char *old_snapshot;
 
     /* The clause whose breach has ended the trial, or NULL. `is_stall` says that the clause requires
      * progress, and not safety. */

@@ -11,14 +11,17 @@
 #define COLUMNS  80
 #define ROWS_MIN 3
 #define CLIENT   REPLICAS /* the lane of the client */
-#define EVENTS   (TRIAL_STEPS + CONTRADICTION_OPS * (2 + REPLICAS))
+#define EVENTS   (TRIAL_STEPS + CONTRADICTION_OPS * (2 + REPLICAS * REPLICAS))
+#define ROW_US   5000 /* arrivals within this time may share a row */
 
 struct event {
     int64_t at_us;
     enum { EVENT_STEP, EVENT_REQUEST, EVENT_SPREAD, EVENT_REPLY } kind;
     const struct trial_step *step;
     const struct verdict_op *op;
+    /* For EVENT_SPREAD: the replica that sent the put, and those that it reached at this time. */
     int sender;
+    unsigned receivers;
 };
 
 struct drawing {
@@ -28,18 +31,37 @@ struct drawing {
     unsigned down, cut_off, leader;
 };
 
-/* Adds the events of an operation: its request, its reply, and each replica's sending of the put. */
-static void add_op(struct drawing *drawing, const struct verdict_op *op)
+/* Adds an event for each replica that the put of `op` has reached from `sender` until `end_us`. If the put
+ * was sent, but has reached none, adds one event without receivers. */
+static void add_spread(struct drawing *drawing, const struct verdict_op *op, int sender, int64_t end_us)
 {
     const struct trace *trace = &op->request.trace;
+    bool has_arrived = false;
+    for (int to = 0; to < REPLICAS; to++) {
+        int64_t at_us = trace->arrived_us[sender][to];
+        if (!at_us || at_us > end_us)
+            continue;
+        has_arrived = true;
+        drawing->events[drawing->count++] =
+            (struct event){at_us, EVENT_SPREAD, .op = op, .sender = sender, .receivers = ONLY(to)};
+    }
+    if (!has_arrived && trace->sent[sender] && trace->sent_us[sender] <= end_us)
+        drawing->events[drawing->count++] =
+            (struct event){trace->sent_us[sender], EVENT_SPREAD, .op = op, .sender = sender};
+}
+
+/* Adds the events of an operation: its request, its reply, and the way of its put until the "ok". The steps
+ * end at `failure_us`, so a later message is left out: it would seem to pass through the last partition. */
+static void add_op(struct drawing *drawing, const struct verdict_op *op, int64_t failure_us)
+{
     drawing->events[drawing->count++] = (struct event){op->op.invoked_us, EVENT_REQUEST, .op = op};
     if (op->request.has_reply)
         drawing->events[drawing->count++] = (struct event){op->request.replied_us, EVENT_REPLY, .op = op};
-    for (int from = 0; from < REPLICAS; from++) {
-        int64_t at_us = trace->got[from] ? trace->got_us[from] : trace->sent_us[from];
-        if (trace->sent[from] && (op->op.outcome != HIVE_HISTORY_DONE || at_us <= op->op.returned_us))
-            drawing->events[drawing->count++] = (struct event){at_us, EVENT_SPREAD, .op = op, .sender = from};
-    }
+    int64_t end_us = failure_us;
+    if (op->op.outcome == HIVE_HISTORY_DONE && op->op.returned_us < end_us)
+        end_us = op->op.returned_us;
+    for (int sender = 0; sender < REPLICAS; sender++)
+        add_spread(drawing, op, sender, end_us);
 }
 
 /* Adds a step of the scenario to the events. A leader is noticed only at a commit, but has led since it sent
@@ -49,8 +71,10 @@ static void add_step(struct drawing *drawing, const struct trial_step *step, int
     int64_t at_us = step->at_us;
     for (size_t i = 0; i < drawing->count && step->kind == STEP_LEADER; i++) {
         const struct event *event = &drawing->events[i];
-        if (event->kind == EVENT_SPREAD && ONLY(event->sender) == step->replicas &&
-            event->at_us > earliest_us && event->at_us < at_us)
+        if (event->kind != EVENT_SPREAD || ONLY(event->sender) != step->replicas)
+            continue;
+        bool has_replicated = event->op->request.trace.spreader == event->sender; /* and not forwarded */
+        if (has_replicated && event->at_us > earliest_us && event->at_us < at_us)
             at_us = event->at_us;
     }
     drawing->events[drawing->count++] = (struct event){at_us, EVENT_STEP, .step = step};
@@ -62,6 +86,27 @@ static int by_time(const void *a, const void *b)
     if (one->at_us == other->at_us)
         return (int)one->kind - (int)other->kind;
     return one->at_us < other->at_us ? -1 : 1;
+}
+
+static bool shares_row(const struct event *first, const struct event *next)
+{
+    bool are_arrivals = first->kind == EVENT_SPREAD && next->kind == EVENT_SPREAD;
+    return are_arrivals && first->op == next->op && first->sender == next->sender &&
+           next->at_us - first->at_us <= ROW_US;
+}
+
+/* Joins the arrivals of one broadcast into one event. The events must be sorted, so that no arrival is moved
+ * past another event. */
+static void join_arrivals(struct drawing *drawing)
+{
+    size_t kept = 0;
+    for (size_t i = 0; i < drawing->count; i++) {
+        if (kept && shares_row(&drawing->events[kept - 1], &drawing->events[i]))
+            drawing->events[kept - 1].receivers |= drawing->events[i].receivers;
+        else
+            drawing->events[kept++] = drawing->events[i];
+    }
+    drawing->count = kept;
 }
 
 static enum lanes_line line_of(const struct drawing *drawing, int replica)
@@ -121,6 +166,8 @@ static void describe_reply(const struct verdict_op *op, struct hive_buffer *text
     if (op->op.type == HIVE_HISTORY_PUT) {
         hive_buffer_format(text, "%s %" PRIu64,
                            op->op.outcome == HIVE_HISTORY_DONE ? "acknowledges" : "refuses", op->value);
+    } else if (op->request.outcome != REPLICA_OK && op->request.outcome != REPLICA_MISSING) {
+        hive_buffer_append_text(text, "refuses the get");
     } else {
         hive_buffer_append_text(text, op->op.seen ? "answers " : "answers: no value");
         hive_terminal_escape(text, op->request.value, strlen(op->request.value));
@@ -141,7 +188,7 @@ static void draw_message(struct drawing *drawing, const struct event *event, boo
         describe_reply(op, &text);
     } else {
         from = event->sender;
-        receivers = op->request.trace.got[from];
+        receivers = event->receivers;
         hive_buffer_format(&text, "%" PRIu64 " reaches %s", op->value,
                            receivers ? trial_names(receivers).text : "no other replica");
     }
@@ -196,10 +243,11 @@ int drawing_append(const struct verdict *verdict, const struct trial_settings *s
         lanes_lane(&drawing.lanes, trial_names(ONLY(i)).text);
     lanes_lane(&drawing.lanes, "you");
     for (size_t i = 0; i < verdict->op_count; i++)
-        add_op(&drawing, &verdict->ops[i]);
+        add_op(&drawing, &verdict->ops[i], verdict->at_us);
     for (size_t i = 0; i < verdict->step_count; i++)
         add_step(&drawing, &verdict->steps[i], i ? verdict->steps[i - 1].at_us : 0);
     qsort(drawing.events, drawing.count, sizeof *drawing.events, by_time);
+    join_arrivals(&drawing);
     for (size_t i = 0; i < drawing.count; i++) {
         const struct event *event = &drawing.events[i];
         if (event->kind == EVENT_STEP)

@@ -35,8 +35,19 @@ void move_duplicate(struct trial *trial, unsigned senders)
 void move_deliver_late(struct trial *trial, unsigned senders, unsigned receivers, const char *what)
 {
     receivers &= trial->alive & ~senders;
-    trial_draw(trial, STEP_LATE, senders, receivers, "%s of %s arrives late", what,
-               trial_names(senders).text);
+    unsigned kept_from = 0, kept_for = 0;
+    for (int from = 0; from < REPLICAS; from++) {
+        for (int to = 0; to < REPLICAS; to++) {
+            if (senders & ONLY(from) && receivers & ONLY(to) &&
+                trial->traffic.senders[from].kept[to].data.size) {
+                kept_from |= ONLY(from);
+                kept_for |= ONLY(to);
+            }
+        }
+    }
+    if (kept_from)
+        trial_draw(trial, STEP_LATE, kept_from, kept_for, "%s of %s arrives late", what,
+                   trial_names(kept_from).text);
     traffic_deliver(trial, senders, receivers);
 }
 
@@ -78,8 +89,12 @@ void move_put_and_kill_leader(struct trial *trial, unsigned side)
         clients_try(trial, PUT, 1, side, trial_timer_ms(trial) + 2 * trial->election_ms);
     }
     trial_degrade(trial, (struct network_link){0});
-    if (!trial_expect(trial, !trial->fatal_put, "no put succeeded while messages were delayed"))
-        clients_require(trial, PUT, 1, side);
+    if (trial_expect(trial, !trial->fatal_put, "no put succeeded while messages were delayed"))
+        return;
+    /* A late "ok" for one of those puts must not kill the leader now: `side` might lose its majority. */
+    trial->fatal_put = 0;
+    clients_require(trial, PUT, 1, side);
+    trial_kill(trial, ONLY(trial->leader));
 }
 
 bool move_challenge(struct trial *trial, int candidate, unsigned voters)

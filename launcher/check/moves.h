@@ -18,8 +18,8 @@ unsigned move_followers(const struct trial *trial, unsigned replicas, int count)
 unsigned move_cut_off(struct trial *trial, unsigned replicas);
 /* Makes the messages of `senders` arrive several times from now on. An empty set ends the duplication. */
 void move_duplicate(struct trial *trial, unsigned senders);
-/* Delivers the kept messages of `senders` to `receivers`, and records a step. `what` names the messages in
- * that step, as in "a vote request". */
+/* Delivers the kept messages of `senders` to `receivers`, and records a step if there were any. `what` names
+ * the messages in that step, as in "a vote request". */
 void move_deliver_late(struct trial *trial, unsigned senders, unsigned receivers, const char *what);
 
 /* Commits puts until `side` has a leader without a rival, waits until that leader has sent the last put to

@@ -59,13 +59,21 @@ static int count_errors(const struct check_report *report)
     return count_of(report, VERDICT_CRASHED) + count_of(report, VERDICT_NO_PROGRESS);
 }
 
+/* Returns the warning that fails the check, or NULL if there is none. */
+static const char *fatal_warning(const struct check_report *report)
+{
+    return report->is_strict ? report->warnings[WARNING_OLD_SNAPSHOT] : NULL;
+}
+
 enum hive_exit check_report_status(const struct check_report *report)
 {
     if (count_of(report, VERDICT_BROKEN))
         return HIVE_EXIT_BROKEN;
     if (count_errors(report))
         return HIVE_EXIT_FAILED;
-    return report->is_strict && count_of(report, VERDICT_NOT_TESTED) ? HIVE_EXIT_INCOMPLETE : HIVE_EXIT_OK;
+    if (fatal_warning(report) || (report->is_strict && count_of(report, VERDICT_NOT_TESTED)))
+        return HIVE_EXIT_INCOMPLETE;
+    return HIVE_EXIT_OK;
 }
 
 /* ---- causes and rules ---- */
@@ -304,6 +312,8 @@ void check_report_text(const struct check_report *report, struct hive_buffer *te
     for (enum verdict_kind kind = 0; kind < VERDICT_KINDS; kind++)
         if (!kind || count_of(report, kind))
             hive_buffer_format(text, "%s%d %s", kind ? ", " : "\n", count_of(report, kind), kinds[kind].text);
+    if (fatal_warning(report))
+        hive_buffer_append_text(text, "; --strict allows no snapshot that moves the service backwards");
     hive_buffer_append_text(text, report->is_finished ? "\n" : "; " UNFINISHED "\n");
 }
 
@@ -456,21 +466,26 @@ static void add_case(struct hive_buffer *xml, const struct check_report *report,
 void check_report_junit(const struct check_report *report, struct hive_buffer *xml)
 {
     int untested = count_of(report, VERDICT_NOT_TESTED), strict_errors = report->is_strict ? untested : 0;
-    bool would_be_green = !report->is_finished && check_report_status(report) == HIVE_EXIT_OK;
+    /* An error that belongs to no scenario gets a test case of its own. */
+    const char *own_error = fatal_warning(report);
+    if (!report->is_finished && check_report_status(report) == HIVE_EXIT_OK)
+        own_error = UNFINISHED;
+    int own_errors = own_error != NULL;
     struct hive_buffer warnings = {0};
     hive_buffer_format(
         xml,
         "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites>\n"
         "<testsuite name=\"launcher check\" tests=\"%zu\" failures=\"%d\" errors=\"%d\" skipped=\"%d\">\n",
-        report->count + would_be_green, count_of(report, VERDICT_BROKEN),
-        count_errors(report) + strict_errors + would_be_green,
+        report->count + (size_t)own_errors, count_of(report, VERDICT_BROKEN),
+        count_errors(report) + strict_errors + own_errors,
         count_of(report, VERDICT_SKIPPED) + untested - strict_errors);
     for (size_t i = 0; i < report->count; i++)
         add_case(xml, report, &report->verdicts[i]);
-    if (would_be_green)
-        hive_buffer_append_text(xml,
-                                "<testcase classname=\"raft\" name=\"check\"><error message=\"" UNFINISHED
-                                "\"></error></testcase>\n");
+    if (own_error) {
+        hive_buffer_append_text(xml, "<testcase classname=\"raft\" name=\"check\"><error message=\"");
+        add_xml(xml, own_error);
+        hive_buffer_append_text(xml, "\"></error></testcase>\n");
+    }
     describe_warnings(report, &warnings);
     if (warnings.size) {
         hive_buffer_append_text(xml, "<system-err>");

@@ -1,11 +1,18 @@
 /* The scripts of the scenarios that test replication and commits. */
+#include <inttypes.h>
+#include <stdio.h>
+
 #include "check/moves.h"
 #include "check/rules.h"
 #include "check/scripts.h"
 #include "replicas/lab.h"
 
-#define BACKLOG         1000
-#define BACKLOG_MIN     20
+#define BACKLOG          1000
+#define BACKLOG_FIRST    40
+#define BACKLOG_MIN      20
+#define PUTS_PER_MESSAGE 2
+#define REPAIR_MS                                                                                            \
+    20000 /* how long the repair of a backlog should take at most, or a timeout if that is longer */
 #define LAB_BACKLOG     120 /* the adapter needs over 100 entries to see whether snapshots remove them */
 #define SNAPSHOT_ROUNDS 3
 #define LAB_FLOODS      4
@@ -253,22 +260,65 @@ void script_figure_8(struct trial *trial)
         move_read_through(trial, old);
 }
 
-void script_backlog(struct trial *trial)
+/* What was measured while a follower caught up. */
+struct catch_up {
+    /* The puts that the follower lacked, the messages that it got, and the time until the next commit. */
+    int64_t puts, messages, ms;
+};
+
+/* Lets a follower miss up to `count` puts, and then requires a commit that needs this follower. The follower
+ * returns with a higher term, unless it uses pre-votes, so a new leader has to find the end of its log. */
+static struct catch_up leave_behind(struct trial *trial, int count)
 {
     move_settle(trial, ALL);
     int behind = move_follower(trial, 1);
-    int64_t before = trial->acknowledged;
+    const struct sender *follower = &trial->traffic.senders[behind];
+    int64_t acknowledged = trial->acknowledged, broadcasts = follower->broadcasts;
     unsigned others = move_cut_off(trial, ONLY(behind));
-    clients_flood(trial, others, BACKLOG);
-    for (int i = 0; i < LAB_FLOODS && trial->settings->is_lab && trial->acknowledged < LAB_BACKLOG; i++)
-        clients_flood(trial, others, LAB_BACKLOG - (int)trial->acknowledged);
-    trial_expect(trial, trial->acknowledged - before >= BACKLOG_MIN, "too few puts were acknowledged");
-    unsigned spare = ALL & ~ONLY(behind) & ~ONLY(trial->leader);
-    while (COUNT_OF(spare) > REPLICAS - MAJORITY)
-        spare &= spare - 1;
-    trial_kill(trial, spare); /* the next commit needs the follower that is behind */
+    clients_flood(trial, others, count);
+    int64_t puts = trial->acknowledged - acknowledged;
+    TRIAL_AWAIT(trial, follower->broadcasts > broadcasts, 2 * trial->election_ms);
+    move_cut_off(trial, move_followers(trial, others, REPLICAS - MAJORITY));
+    int64_t received = follower->received, began_ms = trial->turned_ms;
+    clients_require_repair(trial, 2, trial->links[behind]);
+    struct catch_up result = {puts, follower->received - received, trial->turned_ms - began_ms};
     trial_connect(trial, ALL);
-    clients_require_repair(trial, 2, ALL);
+    return result;
+}
+
+/* Returns how many puts a follower can catch up with in `ms`, judging by an earlier repair. Elections take
+ * most of the time of a short repair, so its pace counts only if it has needed a message for every few
+ * puts. */
+static int64_t size_backlog(struct catch_up last, int64_t ms)
+{
+    if (last.messages * PUTS_PER_MESSAGE < last.puts || last.puts * ms >= BACKLOG * last.ms)
+        return BACKLOG;
+    return last.puts * ms / last.ms;
+}
+
+/* The paper allows a leader to repair one entry for each heartbeat, and its messages need not show that it
+ * advances. So the backlog begins small, and grows only as far as the program's pace allows. */
+void script_backlog(struct trial *trial)
+{
+    int64_t repair_ms = trial->settings->timeout_ms > REPAIR_MS ? trial->settings->timeout_ms : REPAIR_MS;
+    for (int64_t count = BACKLOG_FIRST; !trial_is_over(trial);) {
+        struct catch_up last = leave_behind(trial, (int)count);
+        trial_expect(trial, count > BACKLOG_FIRST || last.puts >= BACKLOG_MIN,
+                     "too few puts were acknowledged");
+        if (trial_is_over(trial) || count == BACKLOG || last.puts < count)
+            break;
+        count = size_backlog(last, repair_ms);
+        if (count < BACKLOG && count < 2 * last.puts) {
+            snprintf(
+                trial->slowness, sizeof trial->slowness,
+                "a follower caught up with only %.1f puts a second (%" PRId64 " in %.1f s), so a backlog of "
+                "%d was not tested. A longer --timeout allows a longer backlog",
+                1000.0 * (double)last.puts / (double)last.ms, last.puts, (double)last.ms / 1000, BACKLOG);
+            break;
+        }
+    }
+    for (int i = 0; i < LAB_FLOODS && trial->settings->is_lab && trial->acknowledged < LAB_BACKLOG; i++)
+        clients_flood(trial, ALL, LAB_BACKLOG - (int)trial->acknowledged);
 }
 
 /* Commits puts until a lab is just past a snapshot, so that it takes none with the next few entries. A

@@ -183,8 +183,6 @@ static void on_value(void *context, uint64_t number)
         trial_set_links(trial, ONLY(from), trial->links[from] & ~ONLY(to));
     if (sighting->is_lost || trial->history.ops[number].outcome == HIVE_HISTORY_DONE)
         return;
-    if (!trace->got[from])
-        trace->got_us[from] = trial_now_us(trial);
     trace->got[from] |= ONLY(to);
     if (COUNT_OF(trace->got[from]) >= MAJORITY - 1 && !is_reply(&sighting->transit->clue)) {
         trace->spreader = from;
@@ -249,7 +247,7 @@ static void visit(struct repair *repair, uint8_t *visits, uint64_t place)
     }
 }
 
-/* Counts a step of a log repair if the message begins at an earlier index than the last append on its link,
+/* Counts a step of a log repair if the message begins at another old index than the last append on its link,
  * or with another old put. `oldest_put` is the oldest put in the message, or 0. */
 static void follow_repair(struct traffic *traffic, const struct transit *transit, uint64_t oldest_put)
 {
@@ -259,7 +257,8 @@ static void follow_repair(struct traffic *traffic, const struct transit *transit
     if (index) {
         if (index > traffic->last_index)
             traffic->last_index = index;
-        if (index < repair->indexes[from][to] && index <= repair->last_old_index)
+        uint64_t before = repair->indexes[from][to];
+        if (before && index != before && index <= repair->last_old_index)
             visit(repair, repair->index_visits[to], index);
         repair->indexes[from][to] = index;
     }
@@ -267,6 +266,15 @@ static void follow_repair(struct traffic *traffic, const struct transit *transit
         if (repair->puts[from][to]) /* one message is no step: each snapshot has the same old put */
             visit(repair, repair->put_visits[to], oldest_put);
         repair->puts[from][to] = oldest_put;
+    }
+}
+
+void traffic_count_applied(struct traffic *traffic, int peer, uint64_t index)
+{
+    struct repair *repair = &traffic->repair;
+    if (index > repair->applied[peer] && index < repair->first_new_index) {
+        repair->applied[peer] = index;
+        repair->steps++;
     }
 }
 
@@ -287,9 +295,27 @@ void traffic_on_sent(void *context, const struct transit *transit, bool is_lost)
     follow_repair(traffic, transit, sighting.oldest_put);
     add_to_tally(&traffic->tally, transit);
     traffic->messages++;
+    receiver->received++;
     if (receiver->partner != transit->from)
         receiver->partner_changed = traffic->messages;
     receiver->partner = transit->from;
+}
+
+static void on_arrived_value(void *context, uint64_t number)
+{
+    const struct sighting *sighting = context;
+    struct trace *trace = trace_of(sighting->trial, number);
+    int from = sighting->transit->from, to = sighting->transit->to;
+    if (trace && !trace->arrived_us[from][to])
+        trace->arrived_us[from][to] = trial_now_us(sighting->trial);
+}
+
+void traffic_on_delivered(void *context, const struct transit *transit)
+{
+    struct trial *trial = context;
+    if (!transit->clue.is_request && transit->from != transit->to)
+        values_find(trial->value_base, transit->data, transit->bytes, on_arrived_value,
+                    &(struct sighting){.trial = trial, .transit = transit});
 }
 
 /* Returns the one of `replicas` that seems to have led the last commit, or REPLICA_NONE. That is the replica

@@ -20,8 +20,11 @@ struct trace {
     /* For each sender: the replicas to which it has sent the put, and those that got the put before its
      * "ok". */
     unsigned sent[REPLICAS], got[REPLICAS];
-    /* For each sender: when it first sent the put, and when the put first got through. */
-    int64_t sent_us[REPLICAS], got_us[REPLICAS];
+    /* For each sender: when it first sent the put. */
+    int64_t sent_us[REPLICAS];
+    /* By sender and receiver: when the put first arrived, or 0. Unlike `got`, this leaves out a delayed
+     * message whose link was cut, and includes a copy that a scenario has delivered. */
+    int64_t arrived_us[REPLICAS][REPLICAS];
     /* The last replica that has sent the put to a majority, or REPLICA_NONE. */
     int spreader;
     /* The replicas whose appends with the put were duplicated. */
@@ -60,6 +63,8 @@ struct sender {
     unsigned answered;
     /* The last term in which the replica requested votes, or 0 if that is unknown. */
     uint64_t candidate_term;
+    /* The count of the messages that this replica got. */
+    int64_t received;
     /* The sender of the last message that this replica got. `partner_changed` is the count of all messages
      * when that sender last changed. */
     int partner;
@@ -80,9 +85,9 @@ struct tally {
 
 #define REPAIR_PLACES 4096
 
-/* Signs that a leader advances in the repair of a follower's log: its appends begin further back, or with
- * another put. Only entries that are older than the current wait count, since the requests of the wait make
- * the logs longer. */
+/* Signs that a leader advances in the repair of a follower's log: its appends begin at another index or
+ * with another put, or a lab's peer applies an entry. Only entries that are older than the current wait
+ * count, since the requests of the wait make the logs longer. */
 struct repair {
     uint64_t last_old_put, last_old_index;
     int64_t steps;
@@ -91,6 +96,9 @@ struct repair {
     /* How often an append began at each index or put, by receiver. An election may restart a repair, but a
      * repair that goes in circles must run out of visits. */
     uint8_t index_visits[REPLICAS][REPAIR_PLACES], put_visits[REPLICAS][REPAIR_PLACES];
+    /* For a lab: the first index that no peer had applied before the wait, and the highest old index that
+     * each peer has applied since. */
+    uint64_t first_new_index, applied[REPLICAS];
 };
 
 struct traffic {
@@ -114,6 +122,10 @@ struct traffic {
 /* Observes a message between replicas, and captures or duplicates it if the scenario has asked for that. This
  * is the `sent` callback of network_config, and `context` is the trial. */
 void traffic_on_sent(void *context, const struct transit *transit, bool is_lost);
+/* Records the arrival of the puts in a message. This is the `delivered` callback of network_config. */
+void traffic_on_delivered(void *context, const struct transit *transit);
+/* Counts a step of a repair if the peer of a lab catches up by applying `index`. */
+void traffic_count_applied(struct traffic *traffic, int peer, uint64_t index);
 /* Renews the number of duplicates that each link may carry. The trial calls it at each tick. */
 void traffic_tick(struct traffic *traffic);
 void traffic_finish(struct traffic *traffic);

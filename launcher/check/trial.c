@@ -15,7 +15,7 @@
 #define TICK_MS        25
 #define BUSY_LOAD      3 /* each such load per processor adds the length of a wait once more */
 #define PATIENCE_MAX   4
-#define LIMIT_TIMEOUTS 30 /* enough to repair a backlog with one entry for each heartbeat */
+#define LIMIT_TIMEOUTS 30
 #define LIMIT_MIN_MS   60000
 #define SUSPENDED_MS   1000 /* a turn takes longer only if the check was suspended */
 
@@ -149,6 +149,24 @@ static void on_tick(uv_timer_t *timer)
     traffic_tick(&((struct trial *)timer->data)->traffic);
 }
 
+/* Ends a trial whose time is up. If repairs that advanced have taken more than a timeout, the scenario counts
+ * as not tested. Appends far beyond the entries that the requests can have made are no such repair. */
+static void end_at_limit(struct trial *trial)
+{
+    if (trial_is_over(trial))
+        return;
+    trial_give_up(trial, REPLICA_NONE, "the scenario did not end within its limit of %g s",
+                  (double)trial_limit_ms(trial->settings) / 1000);
+    uint64_t most_entries = 2 * (trial->history.count + trial_highest_term(trial, ALL));
+    if (trial->repair_ms <= trial->settings->timeout_ms || trial->traffic.last_index > most_entries)
+        return;
+    trial->is_out_of_time = trial->is_miss_final = true;
+    trial->missed = "the repair of a log advanced, but too slowly";
+    snprintf(trial->slowness, sizeof trial->slowness,
+             "the repair of logs made only %.1f steps a second, so %s. A longer --timeout raises the limit",
+             1000.0 * (double)trial->repair_steps / (double)trial->repair_ms, trial->trouble);
+}
+
 bool trial_turn(struct trial *trial, int64_t until_ms)
 {
     if (trial_is_over(trial) || trial->clock_ms >= until_ms)
@@ -159,8 +177,7 @@ bool trial_turn(struct trial *trial, int64_t until_ms)
     trial->clock_ms += passed_ms < TICK_MS ? passed_ms : TICK_MS;
     trial->left_ms -= passed_ms < SUSPENDED_MS ? passed_ms : SUSPENDED_MS;
     if (trial->left_ms <= 0)
-        trial_give_up(trial, REPLICA_NONE, "the scenario did not end within its limit of %g s",
-                      (double)trial_limit_ms(trial->settings) / 1000);
+        end_at_limit(trial);
     return true;
 }
 
@@ -356,6 +373,7 @@ int trial_init(struct trial *trial, const struct trial_settings *settings, const
                                             .context = trial,
                                             .replied = replied,
                                             .sent = traffic_on_sent,
+                                            .delivered = traffic_on_delivered,
                                             .reported = contract_on_status,
                                             .exited = on_exited};
     for (int i = 0; i < REPLICAS; i++)
@@ -366,10 +384,11 @@ int trial_init(struct trial *trial, const struct trial_settings *settings, const
     uv_timer_init(&trial->loop, &trial->tick);
     trial->tick.data = trial;
     uv_timer_start(&trial->tick, on_tick, 0, TICK_MS);
-    trial->began_us = hive_clock_monotonic_us();
     result = network_create(&trial->loop, &trial->config, &trial->network, error);
     if (result)
         trial_finish(trial);
+    else
+        trial->began_us = 1000 * network_created_ms(trial->network); /* pictures and logs share one clock */
     return result;
 }
 

@@ -100,6 +100,8 @@ struct trial {
     int64_t began_us, turned_ms, clock_ms, left_ms;
     /* How long the first election took. */
     int64_t election_ms;
+    /* How many steps the repairs of logs have made during all waits, and how long these steps took. */
+    int64_t repair_steps, repair_ms;
 
     /* The replicas that were not killed, those that are paused, and for each replica those to which it can
      * send. */
@@ -147,6 +149,10 @@ struct trial {
      * it got SIGKILL, as for a lack of memory, or had sent nothing to another replica, as if its port is in
      * use. */
     bool has_crashed, may_lack_resources;
+    /* The trial has reached its time limit because repairs were slow, which is no failure. */
+    bool is_out_of_time;
+    /* A text that names the pace of a repair that was too slow for the whole scenario; or empty. */
+    char slowness[2 * TRIAL_TEXT];
     /* The last kind of request that had to succeed. */
     enum hive_history_type required;
     /* Why the situation of the scenario did not arise, or NULL. With `is_miss_final`, another attempt would

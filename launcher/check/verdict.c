@@ -6,11 +6,9 @@
 #include <string.h>
 
 #include "check/clients.h"
+#include "check/crashes.h"
 #include "check/slips.h"
 #include "hive/memory.h"
-
-#define OUTPUT_LINES 12
-#define PANIC_LINES  8
 
 static bool lacked_majority(const struct trial *trial, uint64_t number)
 {
@@ -191,6 +189,12 @@ static void add_warnings(struct verdict *verdict, const struct trial *trial)
     if (trial->contract.ignores_snapshots)
         warnings[WARNING_SNAPSHOTS] =
             hive_strdup("Snapshot was called, but saved no snapshot, so part D of the lab was not tested");
+    if (trial->contract.old_snapshot)
+        warnings[WARNING_OLD_SNAPSHOT] =
+            hive_format("in %s, %s. The lab forbids a snapshot that moves the service backwards",
+                        verdict->scenario->name, trial->contract.old_snapshot);
+    if (*trial->slowness)
+        warnings[WARNING_PACE] = hive_format("in %s, %s", verdict->scenario->name, trial->slowness);
 }
 
 static void add_hints(struct verdict *verdict, const struct trial *trial)
@@ -217,22 +221,6 @@ static void add_hints(struct verdict *verdict, const struct trial *trial)
             hive_format("messages were dropped because there were too many (%" PRId64 ")", overflowed));
     if (verdict->kind == VERDICT_BROKEN && *trial->trouble && strcmp(trial->trouble, verdict->reason) != 0)
         verdict_add_hint(verdict, hive_format("later, %s", trial->trouble));
-}
-
-/* Returns a copy of the last lines of a program's output, or NULL if it is empty. After a panic of Go,
- * returns the first lines of the panic instead, because they name the cause. */
-static char *last_lines(const char *text)
-{
-    const char *panic = strstr(text, "panic: "), *end = panic;
-    if (panic && (panic == text || panic[-1] == '\n')) {
-        for (int lines = 0; *end && lines < PANIC_LINES;)
-            lines += *end++ == '\n';
-        return hive_memdup(panic, (size_t)(end - panic));
-    }
-    const char *start = text + strlen(text);
-    for (int lines = 0; start > text && (start[-1] != '\n' || lines++ < OUTPUT_LINES);)
-        start--;
-    return *start ? hive_strdup(start) : NULL;
 }
 
 static void describe_exchange(struct hive_buffer *text, int64_t requests, const char *what, int64_t yes,
@@ -305,11 +293,14 @@ void verdict_init(struct verdict *verdict, const struct scenario *scenario, stru
                                 .at_us = trial_now_us(trial)};
     add_warnings(verdict, trial);
     verdict->duration_ms = verdict->at_us / 1000;
-    if (*trial->trouble) {
+    if (*trial->trouble && !trial->is_out_of_time) {
         verdict->kind = trial->has_crashed ? VERDICT_CRASHED : VERDICT_NO_PROGRESS;
         verdict->reason = hive_strdup(trial->trouble);
-        if (trial->culprit != REPLICA_NONE && !trial->contract.breached)
-            verdict->output = last_lines(network_replica(trial->network, trial->culprit).output);
+        if (trial->culprit != REPLICA_NONE && !trial->contract.breached) {
+            const char *output = network_replica(trial->network, trial->culprit).output;
+            verdict->output = crash_excerpt(output);
+            verdict->signature = crash_signature(output);
+        }
     }
     check_contract(verdict, trial);
     excuse_repeats(trial);
@@ -345,14 +336,16 @@ bool verdict_is_failure(const struct verdict *verdict)
            verdict->kind == VERDICT_NO_PROGRESS;
 }
 
-/* Returns a text by which crashes are compared: the last line of the replica's output, which usually names
- * the error, or else the verdict's reason without the name of the replica. */
+/* Returns a text by which crashes are compared: the signature of the replica's output, or else the verdict's
+ * reason without the name of the replica. */
 static const char *crash_of(const struct verdict *verdict)
 {
-    if (!verdict->output)
-        return verdict->reason + strcspn(verdict->reason, " ");
-    const char *before = memrchr(verdict->output, '\n', strlen(verdict->output) - 1);
-    return before ? before + 1 : verdict->output;
+    if (verdict->signature)
+        return verdict->signature;
+    const char *peer = strstr(verdict->reason, "(peer ");
+    if (verdict->kind == VERDICT_CRASHED && peer)
+        return strchr(peer, ')');
+    return verdict->reason + strcspn(verdict->reason, " ");
 }
 
 bool verdict_is_like(const struct verdict *one, const struct verdict *other)
@@ -377,6 +370,7 @@ void verdict_finish(struct verdict *verdict)
     free(verdict->waits);
     free(verdict->heading);
     free(verdict->output);
+    free(verdict->signature);
     free(verdict->repeat);
     free(verdict->watch);
     free(verdict->recording);

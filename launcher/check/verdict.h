@@ -26,6 +26,8 @@ enum warning_kind {
     WARNING_LEADERS,
     WARNING_FIELDS,
     WARNING_SNAPSHOTS,
+    WARNING_OLD_SNAPSHOT, /* the only one that fails a check with --strict */
+    WARNING_PACE,
     WARNING_KINDS
 };
 
@@ -68,8 +70,9 @@ struct verdict {
     /* No replica has sent its hello. */
     bool was_mute;
     struct hive_strings hints;
-    /* The last lines of output of the replica that crashed or did not start. */
-    char *output;
+    /* The last lines of output of the replica that crashed or did not start, and the crash_signature of
+     * its output. */
+    char *output, *signature;
     /* The commands that repeat and replay the failure, and the paths of its recording and logs. The caller
      * sets them. */
     char *repeat, *watch, *recording, *logs;

@@ -36,7 +36,7 @@
 #include "replicas/program.h"
 
 #define TICK_MS    100
-#define TAIL_BYTES ((size_t)8192)
+#define TAIL_BYTES ((size_t)256 * 1024) /* Go prints the stacks of all goroutines after a fatal error */
 
 static void set_state(struct copy *copy, enum hive_node_state state)
 {
@@ -120,8 +120,7 @@ int network_create(uv_loop_t *loop, const struct network_config *config, struct 
                                 .command = command,
                                 .copies = hive_calloc((size_t)config->count, sizeof *network->copies),
                                 .open_handles = 2,
-                                .random = config->seed,
-                                .created_ms = hive_clock_monotonic_ms()};
+                                .random = config->seed};
     for (int i = 0; i < config->count; i++) {
         struct copy *copy = &network->copies[i];
         copy->network = network;
@@ -136,8 +135,14 @@ int network_create(uv_loop_t *loop, const struct network_config *config, struct 
     network->child_signal.data = network->tick.data = network;
     uv_signal_start(&network->child_signal, on_child, SIGCHLD);
     uv_timer_start(&network->tick, on_tick, TICK_MS, TICK_MS);
+    network->created_ms = hive_clock_monotonic_ms(); /* last, since record_header starts the logs' clock */
     record_header(network);
     return 0;
+}
+
+int64_t network_created_ms(const struct network *network)
+{
+    return network->created_ms;
 }
 
 static void on_closed(uv_handle_t *handle)

@@ -58,6 +58,8 @@ struct network_config {
     void (*replied)(void *context, int from, const struct replica_reply *reply);
     /* Is called for every message between replicas, after its link has taken or dropped it. */
     void (*sent)(void *context, const struct transit *transit, bool is_lost);
+    /* Is called for every message between replicas that is handed to its receiver, also for a copy. */
+    void (*delivered)(void *context, const struct transit *transit);
     /* Is called with the body of every valid status message, once network_replica reflects it. */
     void (*reported)(void *context, int from, const cJSON *status);
     /* Is called when a program has ended, unless network_kill ended it. `status` is that of waitpid. */
@@ -98,6 +100,9 @@ struct network;
  * Returns 0, or a negative errno and a message if the command cannot be run. */
 int network_create(uv_loop_t *loop, const struct network_config *config, struct network **network,
                    struct hive_error *error);
+
+/* Returns the time of the monotonic clock from which the recording and its logs count. */
+int64_t network_created_ms(const struct network *network);
 
 /* Kills all programs and waits for their end. The loop must run once more to free the memory. */
 void network_destroy(struct network *network);

@@ -108,6 +108,8 @@ static void deliver(struct network *network, const struct transit *transit)
     if (clue_is_append(&transit->clue) && (to->hints.leader == transit->from || to->hints.leader < 0))
         to->heartbeat_ms = network_unix_ms(network);
     observe_role(to);
+    if (network->config.delivered)
+        network->config.delivered(network->config.context, transit);
 }
 
 static void free_delivery(uv_handle_t *timer)

@@ -210,9 +210,14 @@ func install(message applyMessage) int {
 	if asksFirst && !installer.CondInstallSnapshot(message.SnapshotTerm, message.SnapshotIndex, message.Snapshot) {
 		return 0
 	}
+	before := applied
 	index := restore(message.Snapshot, "applyCh")
 	if index != message.SnapshotIndex {
 		breach("snapshots", "applyCh delivered the snapshot of index %d with SnapshotIndex %d", index, message.SnapshotIndex)
+	} else if index < before && asksFirst {
+		breach("old-snapshot", "CondInstallSnapshot accepted the snapshot of index %d after index %d", index, before)
+	} else if index < before {
+		breach("old-snapshot", "applyCh delivered the snapshot of index %d after index %d", index, before)
 	}
 	if !asksFirst {
 		return 0

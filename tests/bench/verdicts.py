@@ -3,6 +3,7 @@
 
     verdicts.py bugs [BUG...]            how often each seeded bug is convicted by its scenario
     verdicts.py correct [SCENARIO...]    how often each scenario passes a correct program
+    verdicts.py slow [SCENARIO...]       the same, with a column for each slow style that the paper allows
 
 Each row runs in all combinations of the columns, --runs times. Unexpected results go to standard error, and their
 evidence to build/verdicts. The exit status is 1 if a correct program was accused, or a bug was convicted in less than 9 of 10 runs.
@@ -29,13 +30,16 @@ from raft_replica import STYLES  # noqa: E402
 LAUNCHER = pathlib.Path(os.environ.get("HIVE_BUILD", ROOT / "build"), "bin/launcher").resolve()
 EVIDENCE = LAUNCHER.parents[1] / "verdicts"
 SCENARIOS = [*dict.fromkeys(finding.scenario for finding in FINDINGS.values()), "random"]
+# The last styles also hide from the launcher that a repair advances.
+SLOW_STYLES = ["step-back", "single", "heartbeats", "await-reply", "slow-apply", "step-back,single,heartbeats",
+               "step-back,probe,terse", "step-back,single,heartbeats,scramble"]
 FAILURES = {"broken", "crashed", "no_progress"}
 
 
 def check(options, name, traits):
     """The result of one run, and whether it is the expected one."""
     bug, scenario, expected = (name, FINDINGS[name].scenario, FINDINGS[name].result) if options.table == "bugs" else ("", name, "passed")
-    program = replica(bug, ",".join([*(trait for trait in traits if trait in STYLES), options.style]))
+    program = replica(bug, ",".join([*(trait for trait in traits if trait in [*STYLES, *SLOW_STYLES]), options.style]))
     words = [LAUNCHER, "check", "--json", "--artifacts", EVIDENCE, "--keeps-state", "--only", scenario, "--protocol", traits[-1], program]
     with tempfile.TemporaryDirectory() as empty:
         words += ["--timeout=6s"] if expected == "no_progress" else []
@@ -49,7 +53,7 @@ def check(options, name, traits):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("table", choices=["bugs", "correct"])
+    parser.add_argument("table", choices=["bugs", "correct", "slow"])
     parser.add_argument("names", nargs="*")
     parser.add_argument("--runs", type=int, default=1)
     parser.add_argument("--sample", type=int, help="only so many random combinations in each row")
@@ -58,6 +62,8 @@ def main():
     parser.add_argument("--style", default="", help="further styles of all runs, such as fast,clock")
     options = parser.parse_intermixed_args()
     axes = [["redirect", "forward"], options.messages.split(","), ["noop", "no-noop"], ["udp", "maelstrom"]]
+    if options.table == "slow":
+        axes = [SLOW_STYLES, ["maelstrom"]]
     columns = [*itertools.chain(*axes), "all"]
     results, is_good, rows = collections.Counter(), True, {}
     print("| |", " | ".join(columns), "|\n" + "|---" * (len(columns) + 1) + "|")

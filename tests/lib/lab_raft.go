@@ -288,6 +288,11 @@ func (rf *Raft) InstallSnapshot(args *AppendArgs, reply *AppendReply) {
 	reply.Success = rf.acceptLeader(args, reply)
 	if reply.Success && args.PrevLogIndex > rf.commit {
 		rf.cut(args.PrevLogIndex, args.PrevLogTerm, args.Snapshot)
+	} else if reply.Success && has["old-snapshots"] && args.PrevLogIndex < rf.Base {
+		rf.Base, rf.Log = args.PrevLogIndex, []Entry{{Term: args.PrevLogTerm}}
+		rf.commit, rf.applied = rf.Base, rf.Base-1
+		rf.saveWith(args.Snapshot)
+		rf.changed.Signal()
 	}
 }
 
@@ -304,7 +309,7 @@ func (rf *Raft) broadcast() {
 }
 
 // request returns the method and the arguments of the next call to a follower. In the style "probe", the leader
-// sends entries only to a follower that has accepted a call.
+// sends entries only to a follower that has accepted a call. In the style "single", it sends one entry at a time.
 func (rf *Raft) request(peer int) (string, AppendArgs) {
 	previous := rf.next[peer] - 1
 	if previous > rf.last() {
@@ -319,6 +324,9 @@ func (rf *Raft) request(peer int) (string, AppendArgs) {
 	args := AppendArgs{rf.Term, previous, rf.termAt(previous), rf.commit, nil, nil}
 	if !has["probe"] || rf.hasAccepted[peer] {
 		args.Entries = append(args.Entries, rf.Log[previous-rf.Base+1:]...)
+	}
+	if has["single"] && len(args.Entries) > 1 {
+		args.Entries = args.Entries[:1]
 	}
 	return "Raft.AppendEntries", args
 }
@@ -344,7 +352,9 @@ func (rf *Raft) replicate(peer, term int) {
 			rf.confirm(peer, args.PrevLogIndex+len(args.Entries))
 			goesOn = has["one-call"] && rf.next[peer] <= rf.last()
 		default:
-			if reply.NextIndex > 0 && !has["reject-in-place"] {
+			if has["step-back"] && reply.NextIndex > 0 && reply.NextIndex <= args.PrevLogIndex { // This is a style.
+				rf.next[peer] = args.PrevLogIndex
+			} else if reply.NextIndex > 0 && !has["reject-in-place"] {
 				rf.next[peer] = reply.NextIndex
 			}
 			rf.hasAccepted[peer], goesOn = false, false
@@ -399,7 +409,9 @@ func (rf *Raft) Start(command interface{}) (int, int, bool) {
 	if rf.role == leader {
 		rf.Log = append(rf.Log, Entry{rf.Term, command})
 		rf.save()
-		rf.broadcast()
+		if !has["heartbeats"] { // In that style, entries wait for the next heartbeat.
+			rf.broadcast()
+		}
 	}
 	return rf.last(), rf.Term, rf.role == leader
 }
@@ -466,6 +478,9 @@ func Make(peers []*labrpc.ClientEnd, me int, persister *PERSISTER, applyCh chan 
 	go func() {
 		for {
 			applyCh <- rf.nextMessage()
+			if has["slow-apply"] { // This is a style.
+				time.Sleep(heartbeat)
+			}
 		}
 	}()
 	go func() {

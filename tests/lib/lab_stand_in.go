@@ -164,6 +164,23 @@ func (rf *Raft) next() (message APPLYMSG) {
 	return message
 }
 
+// goBack delivers the command, and then the last snapshot and the commands after it once more. If the service
+// refuses that snapshot, the commands are not repeated.
+func (rf *Raft) goBack(applyCh chan APPLYMSG, command APPLYMSG) {
+	applyCh <- command
+	rf.lock.Lock()
+	stored, snapshot := rf.stored, rf.persister.ReadSnapshot()
+	rf.lock.Unlock()
+	applyCh <- APPLYMSG{SnapshotValid: true, Snapshot: snapshot, SnapshotIndex: stored.Base}
+	installer, asksFirst := interface{}(rf).(interface{ CondInstallSnapshot(int, int, []byte) bool })
+	if asksFirst && !installer.CondInstallSnapshot(0, stored.Base, snapshot) {
+		return
+	}
+	for index := stored.Base + 1; index <= command.CommandIndex; index++ {
+		applyCh <- APPLYMSG{CommandValid: true, Command: stored.Commands[index-stored.Base-1], CommandIndex: index}
+	}
+}
+
 func (rf *Raft) apply(applyCh chan APPLYMSG) {
 	for {
 		message := rf.next()
@@ -179,6 +196,9 @@ func (rf *Raft) apply(applyCh chan APPLYMSG) {
 			message.Command = nil
 		case fault == "other-snapshot" && message.CommandIndex == 2:
 			message = APPLYMSG{SnapshotValid: true, SnapshotIndex: 2}
+		case fault == "old-snapshot" && message.CommandIndex == 15 && rf.me == 0:
+			rf.goBack(applyCh, message)
+			continue
 		case fault == "holds-lock" && message.CommandIndex == 10:
 			rf.lock.Lock()
 			applyCh <- message

@@ -73,12 +73,17 @@ STYLES = {
     "scramble": "the same, in an encoding that hides the values, too",
     "no-noop": "a new leader appends no entry",
     "single": "an append has at most one entry",
-    "step-back": "a leader goes back one entry for each heartbeat, and sends five times as many of these",
+    "step-back": "a leader goes back one entry for each heartbeat",
+    "heartbeats": "a leader sends entries only with its heartbeats",
+    "await-reply": "a leader raises the next index only after a reply, so it repeats the entries until then",
+    "slow-apply": "one committed entry is applied with each tick",
+    "terse": 'prevLogIndex is called "at", which the launcher does not recognize',
     "probe": "heartbeats have no entries",
     "impatient": "a leader ignores a reply that has taken more than 35 ms",
     "sessions": "a put is applied only if its serial number is the highest of its client so far",
     "pre-vote": "an election begins only if a majority without a leader would vote",
     "fast": "all timers are four times as fast",
+    "slow": "all timers are three times as slow",
     "clock": "timers follow the clock even in a pause, and go before messages",
     "sleep": "the timer is never reset, and an election begins if nothing was heard while it ran, as in MIT's lab",
 }
@@ -97,7 +102,8 @@ class Raft:
         self.waiting = {}  # index: the term and the request
         self.journal = self.load() if keeps_state else None
         self.votes, self.ticks_left, self.has_heard = [], 0, False
-        self.pace = 5 if "step-back" in styles else 1
+        self.known_commit = 0  # in the style "slow-apply", self.commit follows it
+        self.prev_index = "at" if "terse" in styles else "prev_index"
         if "apply-at-start" in bugs:
             self.apply(self.last)
         self.reset_timer()
@@ -145,10 +151,11 @@ class Raft:
     def reset_timer(self):
         self.has_heard = "sleep" in self.styles and self.ticks_left > 0
         if not self.has_heard:
-            self.ticks_left = random.randint(*ELECTION_TICKS) * self.pace
+            self.ticks_left = random.randint(*ELECTION_TICKS)
 
     def tick(self):
         self.ticks_left -= 1
+        self.apply_now(min(self.known_commit, self.commit + 1))
         if self.role == "leader":
             self.reset_timer()
             for other in self.others:
@@ -219,6 +226,8 @@ class Raft:
     def append(self, **entry):
         self.log.append({"term": self.term, **entry})
         self.save(self.last)
+        if "heartbeats" in self.styles and entry:
+            return
         for other in self.others:
             if self.match[other] == self.last - 1 or not entry:  # the others get it after their next reply
                 self.send_entries(other)
@@ -226,12 +235,13 @@ class Raft:
     def send_entries(self, to, is_empty=False):
         before = self.next[to] - 1
         entries = [] if is_empty else self.log[before + 1:before + 1 + (1 if "single" in self.styles else BATCH)]
-        self.next[to] += len(entries)
-        self.send(to, "append", prev_index=before, prev_term=self.log[before]["term"], entries=entries, commit=self.commit,
+        if "await-reply" not in self.styles:
+            self.next[to] += len(entries)
+        self.send(to, "append", **{self.prev_index: before}, prev_term=self.log[before]["term"], entries=entries, commit=self.commit,
                   sent="impatient" in self.styles and time.monotonic())
 
     def on_append(self, message):
-        index = message["prev_index"]
+        index = message[self.prev_index]
         is_current = self.is_current(message, "old-appends")
         if is_current:
             self.role, self.leader = "follower", message["src"]
@@ -273,10 +283,20 @@ class Raft:
         needed = len(self.others) + 1 if "wait-for-all" in self.bugs else self.majority - ("small-majority" in self.bugs)
         if copies >= needed and (self.log[index]["term"] == self.term or "commit-old-terms" in self.bugs):
             self.apply(index)
-        if self.next[follower] <= self.last:
+        has_advanced = "await-reply" in self.styles and index >= self.next[follower]
+        if has_advanced:
+            self.next[follower] = index + 1
+        is_sent = "await-reply" in self.styles and not has_advanced and "probe" not in self.styles
+        if self.next[follower] <= self.last and not is_sent and "heartbeats" not in self.styles:
             self.send_entries(follower)
 
     def apply(self, commit):
+        if "slow-apply" in self.styles:
+            self.known_commit = max(self.known_commit, commit)
+        else:
+            self.apply_now(commit)
+
+    def apply_now(self, commit):
         while self.commit < commit:
             self.commit += 1
             entry = self.log[self.commit]
@@ -359,7 +379,7 @@ class Raft:
 
     def run(self):
         """Timeouts are counted in ticks, so a stall of the machine starts no election."""
-        tick_s = (TICK_S / 4 if "fast" in self.styles else TICK_S) / self.pace
+        tick_s = TICK_S / (4 if "fast" in self.styles else 1) * (3 if "slow" in self.styles else 1)
         due = time.monotonic() + random.random() * tick_s
         while True:
             message = self.network.receive(max(due - time.monotonic(), 0))

@@ -12,6 +12,7 @@ import sys
 import xml.etree.ElementTree
 
 import pytest
+from check_pictures import judge_pictures
 from cluster import PATIENCE_S, ROOT, SLOWNESS, await_
 from launched import LAUNCHER
 from processes import processes_with
@@ -24,6 +25,7 @@ PYTHON = shlex.join([sys.executable, "-SB"])
 SKELETON = pathlib.Path(ROOT, "share/examples/replica.py")
 SCENARIOS = re.findall(r"^\| `([a-z0-9-]+)` \|", pathlib.Path(ROOT, "docs/your-raft.md").read_text(), re.MULTILINE)
 SEED = "105"  # first cuts off the leader, and then has the other kinds of faults
+PICTURE_TOLERANCE_S = 0.3 * SLOWNESS  # less than an election takes
 both_protocols = pytest.mark.parametrize("protocol", ["udp", "maelstrom"])
 
 
@@ -71,12 +73,14 @@ def test_bugs_are_found_by_their_scenarios(state, protocol, style, bugs):
         scenario, rule, result, _ = FINDINGS[bug]
         patience = [f"--timeout={8 * SLOWNESS}s"] if result == "no_progress" else []
         for _ in range(4):  # an election that the scenario did not plan can hide a bug, or show it in another way
-            found = check(state, replica(bug, style), scenario, "--keeps-state", "--protocol", protocol, *patience)
+            found = check(state, replica(bug, style), scenario, "--keeps-state", "--protocol", protocol, f"--junit={bug}.xml", *patience)
             named = found.get("rule") or ""
             if found["result"] == result and rule in named and found["acknowledged"]:
                 break
         assert found["result"] == result and rule in named and found["acknowledged"], f"{bug}: {found}"
         assert os.path.exists(f"{ROOT}/share/lessons/{found['lesson']}.lesson") and found["section"] if rule else not named
+        if "encode" not in style:  # the log must show the values
+            assert not judge_pictures(f"{bug}.xml", PICTURE_TOLERANCE_S)[1]
 
     assert set(FINDINGS) == set(BUGS) and {finding.scenario for finding in FINDINGS.values()} == set(SCENARIOS) - {"random"}
     side_by_side(find, bugs)
@@ -121,6 +125,16 @@ def test_two_leaders_are_the_heading_and_the_rule_is_not_guessed(state):
             break
     assert re.search(r"\ntwo-candidates: two leaders in term .*\n  result +not linearizable", text, re.DOTALL), text
     assert not re.search("Section|lesson|contradicted", text), text
+
+
+@pytest.mark.slow
+def test_a_put_that_arrives_after_the_next_split_gets_a_row_of_its_own(state):
+    """The old leader repeats its put until it gets a reply, so the put reaches another replica when the network changes."""
+    for _ in range(4):  # an election that the scenario did not plan can hide the bug
+        if check(state, replica("apply-on-append", "await-reply"), "misled-follower", "--junit=junit.xml")["result"] == "broken":
+            break
+    rows, faults = judge_pictures("junit.xml", PICTURE_TOLERANCE_S)
+    assert any(re.match(r"\d+ reaches r", row.text) for row in rows) and not faults, "\n".join(faults)
 
 
 def test_a_failure_is_explained_with_commands_that_work(state):
@@ -300,7 +314,7 @@ def test_the_second_stall_ends_only_a_check_that_is_not_graded(state):
 
 
 @pytest.mark.slow
-def test_a_repair_is_judged_by_whether_it_advances(state):
+def test_a_repair_that_does_not_advance_is_no_progress(state):
     def judge(case):
         for _ in range(3):  # on a busy machine, the replicas may not even start within this timeout
             found = check(state, replica(*case[:2]), case[2], "--protocol=maelstrom", f"--timeout={4 * SLOWNESS}s")
@@ -308,10 +322,22 @@ def test_a_repair_is_judged_by_whether_it_advances(state):
                 break
         return found
 
-    slow, *stuck = side_by_side(judge, [("", "step-back", "backlog"), ("reject-in-place", "", "divergent-log"),
-                                        ("reject-in-place", "encode", "divergent-log")])
-    assert slow["result"] == "passed", slow
+    stuck = side_by_side(judge, [("reject-in-place", "", "divergent-log"), ("reject-in-place", "encode", "divergent-log"),
+                                 ("no-retry", "", "backlog")])
     assert all(found["result"] == "no_progress" and "no put succeeded" in found["reason"] for found in stuck), stuck
+
+
+@pytest.mark.slow
+def test_the_backlog_is_sized_by_the_pace_of_the_repair(state):
+    """A sample of `tests/bench/verdicts.py slow`. The messages of these leaders do not show that their repairs advance."""
+
+    def judge(style):
+        results, report = check_all(state, replica(style=style), "--only=backlog")
+        assert results in (["passed"], ["not_tested"]) and report["ok"], report
+        return report["warnings"]
+
+    warnings = side_by_side(judge, ["step-back,probe,terse", "step-back,scramble"])
+    assert re.search(r"in backlog, a follower caught up with only \d+\.\d puts a second", str(warnings)), warnings
 
 
 @pytest.mark.slow
@@ -375,6 +401,16 @@ def test_a_crash_shows_the_end_of_the_output(state):
     assert (suite.get("errors"), suite.get("skipped")) == ("1", str(len(SCENARIOS) - 1))
     assert re.findall(r"^(.*?) +skipped +(.*)", result.stdout, re.MULTILINE) == [("the rest", "the program served no request")], result
     assert suite.find("testcase[@name='restart']/skipped").get("message") == "needs --keeps-state"
+
+
+def test_crashes_at_one_line_are_one_failure(state):
+    """The messages of the crashes differ, since they have the value of a put."""
+    line = 'self.store[message["key"]] = message["value"]'
+    program = changed_skeleton(line, f"""{line}
+            assert message["key"] != 2 or "answers" in os.getcwd().split("/"), message
+            assert message["key"] != 2, message""")
+    results, report = check_all(state, program, "--only=no-faults,answers,leader-killed")
+    assert results == ["crashed"] * 3 and [found["cause"] for found in report["scenarios"]] == [0, 1, 0], report
 
 
 def test_silence_is_no_progress(state):

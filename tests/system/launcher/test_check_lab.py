@@ -4,6 +4,7 @@ import json
 import pathlib
 import re
 import subprocess
+import xml.etree.ElementTree
 
 import pytest
 from cluster import PATIENCE_S, SLOWNESS, await_
@@ -63,6 +64,34 @@ def test_snapshots_can_be_left_out(state, lab):
     result = check(state, package, ".", "--only=no-faults")
     assert result.returncode == 1 and "exited with status 2" in result.stdout and f"{package}/raft.go:" in result.stdout, result
     assert check(state, package, ".", "--only=no-faults", "--no-snapshots").returncode == 0
+
+
+def test_one_panic_is_explained_once(state, lab):
+    """The addresses and the index in the output differ from run to run."""
+    package = write_lab(lab, 2022, "	var state bytes.Buffer\n", "	var state bytes.Buffer\n	_ = make([]int, 1)[rf.last()/2*os.Getpid()]\n")
+    words = ".", "--only=no-faults,leader-killed,duplicates"
+    report = json.loads(check(state, package, *words, "--json").stdout)
+    assert [(found["result"], found["cause"]) for found in report["scenarios"]] == [("crashed", 0)] * 3, report
+    text = check(state, package, *words).stdout
+    assert text.count("panic: ") == 1 and "alike     no-faults, leader-killed, duplicates\n" in text, text
+
+
+@pytest.mark.parametrize("method, named", [
+    ("", "applyCh delivered"),
+    ("func (rf *Raft) CondInstallSnapshot(int, int, []byte) bool { return true }", "CondInstallSnapshot accepted"),
+    ("func (rf *Raft) CondInstallSnapshot(_, index int, _ []byte) bool { return index > 10 }", None),
+], ids=["delivered", "accepted", "only-offered"])
+def test_a_snapshot_that_moves_the_service_backwards_fails_only_a_strict_check(state, lab, method, named):
+    state.environment["LAB_FAULT"] = "old-snapshot"
+    package = write_lab(lab, 2022, "func Make(", f"{method}\n\nfunc Make(")
+    words = ".", "--only=no-faults", "--json", "--junit=junit.xml"
+    for options, status in ([], 0), (["--strict"], 8 if named else 0):
+        result = check(state, package, *words, *options)
+        report = json.loads(result.stdout)
+        assert result.returncode == status and report["ok"] == (status == 0) and report["scenarios"][0]["result"] == "passed", result
+        assert len(report["warnings"]) == bool(named), report
+        assert not named or f"{named} the snapshot of index 10 after index 15, at r" in report["warnings"][0], report
+        assert len(xml.etree.ElementTree.parse(package / "junit.xml").findall(".//error")) == bool(status)
 
 
 def first_run(state, package, fault, scenario="no-faults", reason=""):

@@ -6,6 +6,7 @@ import re
 import time
 
 import pytest
+from check_pictures import judge_pictures
 from cluster import ROOT, SLOWNESS
 from labs import RAFT, check, use_go, write_lab
 
@@ -13,6 +14,7 @@ MANUAL = pathlib.Path(ROOT, "docs/your-raft.md").read_text()
 SCENARIOS = re.findall(r"^\| `([a-z0-9-]+)` \|", MANUAL, re.MULTILINE)
 JOBS = 5
 ROUNDS_S = 150 * SLOWNESS  # the round that begins last must still end within the time limit of a test
+PICTURE_TOLERANCE_S = 0.3 * SLOWNESS  # less than an election takes
 TWO_COMMANDS, TWO_LEADERS, NO_MAJORITY = "two commands with index", "two leaders in term", "without a majority"
 
 # By scenario: the switches of tests/lib/lab_raft.go, and what the check must have seen.
@@ -86,7 +88,8 @@ def convict(state, package, bugs, result, *options):
     state.environment["LAB_FAULT"] = ",".join(f"{name}:{switch}" for name, (switches, _) in bugs.items() for switch in switches.split(","))
     missed = dict.fromkeys(bugs)
     for _ in rounds():
-        runs = run_scenarios(state, package, missed, *options)["scenarios"]
+        runs = run_scenarios(state, package, missed, "--junit=junit.xml", *options)["scenarios"]
+        assert not judge_pictures(package / "junit.xml", PICTURE_TOLERANCE_S)[1]
         assert all(run["section"] for run in runs if TWO_COMMANDS in (run["reason"] or "")), "scripts give marks by the rule under test"
         missed = {run["name"]: (run["result"], run["reason"]) for run in runs
                   if run["result"] != result or not run["acknowledged"] or bugs[run["name"]][1] not in run["reason"]}
@@ -169,6 +172,19 @@ def test_a_stalled_repair_shows_a_rejected_append(state, package):
     leader, follower, append, reply = example.groups()
     assert f"{leader}>{follower} {append} " in pathlib.Path(run["logs"], f"{leader}.messages").read_text()
     assert f"{follower}>{leader} {reply} Success=false" in pathlib.Path(run["logs"], f"{follower}.messages").read_text()
+
+
+@pytest.mark.slow
+def test_the_restart_scenario_provokes_a_snapshot_that_moves_the_service_backwards(state, package):
+    state.environment["LAB_FAULT"] = "old-snapshots"
+    for _ in rounds():
+        if (report := run_scenarios(state, package, ["restart"], "--timeout=1m"))["warnings"]:
+            break
+    assert re.match(r"in restart, applyCh delivered the snapshot of index \d+ after index \d+", report["warnings"][0]), report
+
+
+def test_the_manual_tells_teachers_about_the_raft_in_the_tests():
+    assert "`tests/lib/lab_raft.go`" in MANUAL.partition("## Grading")[2].partition("\n## ")[0]
 
 
 def test_the_manual_leaves_data_races_to_the_race_detector():
