@@ -5,7 +5,6 @@ These steps have the weight 0, since they are not drawn at random: `draw` puts t
 """
 
 import copy
-import shlex
 
 from backup_steps import restore_cluster
 from step import step
@@ -20,12 +19,15 @@ QUEENS, DRONES = ["q1", "q2", "q3"], ["d1", "d2"]
 
 
 def draw(dice):
-    """Returns the words of a story up to the end of its upgrade. The clients are upgraded at any time."""
+    """Returns the words of a story up to the end of its upgrade. The clients are upgraded at any time. The user then goes back to
+    the earlier release, works on with that, and upgrades again."""
     past, upgrade = dice.choice(PASTS).split(","), []
-    for word in ["upgrade_queen"] * len(QUEENS) + ["upgrade_drone"] * len(DRONES):
+    nodes = ["upgrade_queen"] * len(QUEENS) + ["upgrade_drone"] * len(DRONES)
+    for word in nodes:
         upgrade += [word, dice.choice(MEANWHILE)]
     upgrade.insert(dice.randint(0, len(upgrade)), "upgrade_clients")
-    return [*past, "back_up_before_upgrade", *upgrade]
+    way_back = ["back_up", "go_back", dice.choice(MEANWHILE), *nodes, "upgrade_clients"]
+    return [*past, "back_up_before_upgrade", *upgrade, *way_back]
 
 
 def launch(user, earlier_programs):
@@ -34,8 +36,9 @@ def launch(user, earlier_programs):
     user.not_upgraded = {"clients", *nodes}
     user.known.has_first_drones = False  # with --bin, their data is not in the folder of the cluster, where lose_queen looks for it
     shell.define("new", shell.programs)
+    shell.define("earlier", earlier_programs)
     shell.define("PATH", f"{shell.home}/installed:{shell.environment['PATH']}", "echo $PWD/installed:$PATH")
-    shell.run(f"cp -r {shlex.quote(earlier_programs)} installed")
+    shell.run("cp -r $earlier installed")
     shell.run(f"for node in {' '.join(nodes)}; do mkdir $node && ln installed/hive $node; done")
     programs = " ".join(f"--bin {node}=$PWD/{node}/hive" for node in nodes)
     shell.run(f"{user.launch_command(queens=len(QUEENS))} {programs} --drone-args '--allow exec'")
@@ -72,6 +75,17 @@ def upgrade_drone(user):
 def upgrade_clients(user):
     user.shell.run("cp --remove-destination $new/hive $new/hivetop $new/launcher installed")
     user.not_upgraded.remove("clients")
+
+
+@step(weight=0)
+def go_back(user):
+    """The clients, and then one node after the other, return to the earlier release. The rows are checked after each node."""
+    user.shell.run("cp --remove-destination $earlier/hive $earlier/hivetop $earlier/launcher installed")
+    for node in DRONES + QUEENS:
+        user.shell.run(f"cp --remove-destination $earlier/hive {node} && launcher restart {node}")
+        user.shell.run(f"hive wait --queens {len(QUEENS)} --drones {len(DRONES)}")
+        user.check_services()
+    user.not_upgraded = {"clients", *QUEENS, *DRONES}
 
 
 @step(weight=0)

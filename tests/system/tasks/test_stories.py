@@ -40,7 +40,7 @@ def test_a_story_that_begins_on_1_4_ends_right():
     """The database returns to its first owner, and then gets the rows of a backup in which db.1.tar is only the original."""
     upgrade = "back_up_before_upgrade,upgrade_queen,upgrade_queen,upgrade_queen,upgrade_drone,upgrade_drone,upgrade_clients"
     restores = "delete_originals,change_owner,back_up,lose_all_machines,restore_rows_from_before_upgrade,restore_cluster_from_before_upgrade"
-    assert_ends_right("--upgrade", "--play", f"alone,restore,change_owner,{upgrade},{restores}")
+    assert_ends_right("--upgrade=1.4.0", "--play", f"alone,restore,change_owner,{upgrade},{restores}")
 
 
 @pytest.mark.slow
