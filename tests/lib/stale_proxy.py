@@ -40,6 +40,7 @@ class StaleProxy:
                 return found
 
             def answer(self):
+                proxy.receive(self.path)
                 try:
                     status, headers, body = self.hand_on()
                 except OSError:
@@ -65,6 +66,9 @@ class StaleProxy:
         others[address] = self.address
         self.thread = threading.Thread(target=self.server.serve_forever, daemon=True)
         self.thread.start()
+
+    def receive(self, path):
+        """Is called for each request before it is forwarded."""
 
     def change(self, path, headers, body):
         if not path.startswith("/kv/"):

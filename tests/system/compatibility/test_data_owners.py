@@ -1,5 +1,6 @@
 """Data of 1.1.0 gets its owner without anything moving or running again."""
 
+import pathlib
 import shutil
 
 import pytest
@@ -211,3 +212,17 @@ def test_only_a_restore_by_this_version_needs_a_confirmation(start_cluster, tmp_
     do(cluster, "apply", application(cluster, "shop"))
     await_waiting(cluster, "hive data confirm")
     await_(lambda: "hive data confirm" in do(cluster, "status"), "the status names the step")
+
+
+def test_a_drone_of_1_4_is_not_asked_to_compare_a_copy(start_cluster):
+    """Such a drone takes the request for one to clone. It would report success, and the changed copy would be deleted."""
+    cluster = start_cluster(queens=1)
+    cluster.await_drones(cluster.add_drone("--allow=exec", f"--data-dir={cluster.directory}/old", "--name=first", program=V1_4.program()))
+    shop = application(cluster, "shop")
+    do(cluster, "apply", shop, *WAIT)
+    do(cluster, "down", shop)
+    do(cluster, "run", "-w", "--job", "--name=db", "--data", "--", "sh", "-c", 'echo job >> "$HIVE_DATA/starts"')
+    copy = cluster.request("GET", "/data/db.1").json()["directory"]
+    do(cluster, "apply", shop)
+    await_waiting(cluster, "either could be meant")
+    assert starts(pathlib.Path(cluster.directory, "old", "service-data", copy)) == ["shop", "job"]

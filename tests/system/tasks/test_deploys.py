@@ -5,12 +5,14 @@ import random
 import re
 import signal
 import subprocess
+import time
 
 import pytest
-from cluster import HIVE, PATIENCE_S, await_
+from cluster import HIVE, PATIENCE_S, TOKEN, await_, hive
 from data_apps import WAIT, do
 from programs import start_drone
 from releases import V1_4, V1_5
+from stale_proxy import StaleProxy
 
 ON_SSD = {"drone_labels": ["disk=ssd"]}
 DONE = {"command": ["true"]}
@@ -203,6 +205,29 @@ def test_an_apply_fails_if_its_service_is_changed_before_it_is_awaited(shop, cha
     do(shop.cluster, *CHANGES_BY_HAND[change])
     shop.heal_servers()
     assert "is ready" not in await_end(deploy, 6).replace("is ready, and", "")
+
+
+class SlowLink(StaleProxy):
+    """Records the paths of all requests, and delays the first pieces of an upload beyond the time between two reports."""
+
+    paths = ()
+
+    def receive(self, path):
+        self.paths += (path,)
+        if re.search("/pieces/[0-3]\\b", path):
+            time.sleep(0.6)
+
+
+def test_a_run_reports_during_a_slow_upload(shop):
+    """Otherwise a later run would take it for dead, and overtake it."""
+    (shop.folder / "blob").write_bytes(random.Random(1).randbytes(3_000_000))
+    link = SlowLink(shop.cluster.queens[0].address, {}, TOKEN)
+    path = shop.write(services={"web": program(1, files=["blob"])})
+    applied = hive("apply", "--connect", link.address, path, environment=shop.cluster.environment)
+    link.close()
+    assert applied.returncode == 0, applied
+    pieces = [number for number, path in enumerate(link.paths) if "/pieces/" in path]
+    assert "/applies" in link.paths[pieces[0]:pieces[-1]], link.paths
 
 
 def test_an_apply_writes_no_keys(shop):
