@@ -348,8 +348,8 @@ static bool is_as_planned(const struct step *step, const cJSON *present)
     return !present || (hive_task_is_finished(&task) && !hive_task_is(&task, "succeeded"));
 }
 
-/* Fails if a later run has taken over. A new leader may not know of such a run, so after an election this also
- * fails if the entry has changed since the plan was made. */
+/* Fails if a later run has taken over. A new leader may not know of such a run, so after an election this
+ * also fails if the entry has changed since the plan was made. */
 static enum hive_exit check_unchanged(struct apply *apply, const char *name, const struct step *step)
 {
     cJSON *present = NULL;

@@ -3,21 +3,21 @@
  * would let a bad deploy block its own repair.
  *
  * Each run reports to the leader (api/applies.c) before each change, and twice a second while it waits. The
- * leader numbers the runs, and answers with the reports of the others. Runs whose files have a common name, or
- * of which one prunes, follow these rules:
+ * leader numbers the runs, and answers with the reports of the others. Runs whose files have a common name,
+ * or of which one prunes, follow these rules:
  *
  * - A run is queued while an earlier run advances. A run is stuck after PATIENCE_MS without progress. Its
  *   running jobs count as progress, and so does a program that uses its grace period.
- * - A stuck run that has changes left ends as soon as a run with another file is queued. One that has made all
- *   its changes only keeps watching, and fails if the later run replaces what it has not seen up yet.
+ * - A stuck run that has changes left ends as soon as a run with another file is queued. One that has made
+ *   all its changes only keeps watching, and fails if the later run replaces what it has not seen up yet.
  * - The same file repairs nothing, so it is queued for as long as the earlier run has changes left.
  * - A run changes nothing after a later one has begun. That happens if the earlier run was suspended, if the
  *   later run has reached its timeout behind a job, or if either is a client of 1.5.0.
  * - A run makes its plan only when no earlier run is between that check and its change.
  *
- * No run reports on the work of another one. Queens that are too old for the reports list no other runs. A new
- * leader knows the runs only once they have reported again, so a queued run waits for that. Other commands are
- * no runs, so they stop no deploy. */
+ * No run reports on the work of another one. Queens that are too old for the reports list no other runs. A
+ * new leader knows the runs only once they have reported again, so a queued run waits for that. Other
+ * commands are no runs, so they stop no deploy. */
 #include "cli/applications/runs.h"
 
 #include <inttypes.h>
@@ -180,7 +180,9 @@ static enum hive_exit end_if_in_the_way(const struct apply_run *run)
 /* Reports the phase, and fails if a later run has begun. A run that has not begun reports nothing. */
 static enum hive_exit report_and_check(struct apply_run *run, const struct cli *cli, enum run_phase phase)
 {
-    enum hive_exit result = run->application ? send_report(run, cli, phase) : HIVE_EXIT_OK;
+    if (!run->application)
+        return HIVE_EXIT_OK;
+    enum hive_exit result = send_report(run, cli, phase);
     if (!result && find_successor(run) >= SUCCESSOR_HAS_BEGUN)
         return fail_as_overtaken(run);
     return result;
@@ -314,7 +316,8 @@ static void explain(struct queue *queue, char *reason)
     queue->reason = reason;
 }
 
-/* Returns a text that says what a queued run waits for, and how the user can end that. The caller frees it. */
+/* Returns a text that says what a queued run waits for, and how the user can end that. The caller frees
+ * it. */
 static char *describe(const struct apply_run *run, const struct obstacle *obstacle)
 {
     struct hive_task job = hive_task_of(obstacle->job);
@@ -334,8 +337,8 @@ static char *describe(const struct apply_run *run, const struct obstacle *obstac
 
 enum turn { TURN_IS_LATER, TURN_HAS_COME, TURN_IS_FORCED, TURN_IS_MISSED };
 
-/* Decides by the leader's last answer whether the run goes on, and prints what it waits for. `limit_ms` limits
- * the waits that need not end: for a job, and for a run of the same file. It is 0 for no limit. */
+/* Decides by the leader's last answer whether the run goes on, and prints what it waits for. `limit_ms`
+ * limits the waits that need not end: for a job, and for a run of the same file. It is 0 for no limit. */
 static enum turn judge_turn(struct apply_run *run, struct queue *queue, const cJSON *tasks, int64_t limit_ms)
 {
     struct obstacle obstacle = find_obstacle(run, queue, tasks);

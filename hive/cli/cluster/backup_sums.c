@@ -1,5 +1,5 @@
-/* The file of checksums has the format of sha256sum, so a backup can also be checked without Hive. The list of
- * files always comes from contents.json, so that a line that is lost from the checksums hides nothing. */
+/* The file of checksums has the format of sha256sum, so a backup can also be checked without Hive. The list
+ * of files always comes from contents.json, so that a line that is lost from the checksums hides nothing. */
 #include "cli/cluster/backup_sums.h"
 
 #include <errno.h>

@@ -5,8 +5,8 @@
 
 #include "cli/cli.h"
 
-/* Reads all files of the backup in `directory`, whose contents.json is `contents`, and appends the text of its
- * file BACKUP_SUMS to `sums`. */
+/* Reads all files of the backup in `directory`, whose contents.json is `contents`, and appends the text of
+ * its file BACKUP_SUMS to `sums`. */
 enum hive_exit backup_sums_compute(const char *directory, const cJSON *contents, struct hive_buffer *sums);
 
 /* Checks that the backup has all its files, and that none has changed. Names each one that has. Returns

@@ -150,8 +150,8 @@ static enum hive_exit verify_directory(const struct snapshot *snapshot, const ch
     return exit_status;
 }
 
-/* Returns true if the directory is a backup of `hive backup`, or a folder of such backups, and is not the data
- * directory of a queen. */
+/* Returns true if the directory is a backup of `hive backup`, or a folder of such backups, and is not the
+ * data directory of a queen. */
 static bool is_backup_folder(const char *path)
 {
     struct hive_strings names = {0};
