@@ -264,6 +264,8 @@ void script_figure_8(struct trial *trial)
 struct catch_up {
     /* The puts that the follower lacked, the messages that it got, and the time until the next commit. */
     int64_t puts, messages, ms;
+    /* How long the other replicas took to acknowledge those puts. */
+    int64_t flood_ms;
 };
 
 /* Lets a follower miss up to `count` puts, and then requires a commit that needs this follower. The follower
@@ -275,13 +277,14 @@ static struct catch_up leave_behind(struct trial *trial, int count)
     const struct sender *follower = &trial->traffic.senders[behind];
     int64_t acknowledged = trial->acknowledged, broadcasts = follower->broadcasts;
     unsigned others = move_cut_off(trial, ONLY(behind));
+    int64_t cut_ms = trial->turned_ms;
     clients_flood(trial, others, count);
-    int64_t puts = trial->acknowledged - acknowledged;
+    int64_t puts = trial->acknowledged - acknowledged, flood_ms = trial->turned_ms - cut_ms;
     TRIAL_AWAIT(trial, follower->broadcasts > broadcasts, 2 * trial->election_ms);
     move_cut_off(trial, move_followers(trial, others, REPLICAS - MAJORITY));
     int64_t received = follower->received, began_ms = trial->turned_ms;
     clients_require_repair(trial, 2, trial->links[behind]);
-    struct catch_up result = {puts, follower->received - received, trial->turned_ms - began_ms};
+    struct catch_up result = {puts, follower->received - received, trial->turned_ms - began_ms, flood_ms};
     trial_connect(trial, ALL);
     return result;
 }
@@ -305,8 +308,16 @@ void script_backlog(struct trial *trial)
         struct catch_up last = leave_behind(trial, (int)count);
         trial_expect(trial, count > BACKLOG_FIRST || last.puts >= BACKLOG_MIN,
                      "too few puts were acknowledged");
-        if (trial_is_over(trial) || count == BACKLOG || last.puts < count)
+        if (trial_is_over(trial) || last.puts >= BACKLOG)
             break;
+        if (last.puts < count) {
+            snprintf(trial->slowness, sizeof trial->slowness,
+                     "only %.1f puts a second were acknowledged (%" PRId64
+                     " in %.1f s), so a backlog of %d was not tested",
+                     1000.0 * (double)last.puts / (double)last.flood_ms, last.puts,
+                     (double)last.flood_ms / 1000, BACKLOG);
+            break;
+        }
         count = size_backlog(last, repair_ms);
         if (count < BACKLOG && count < 2 * last.puts) {
             snprintf(

@@ -341,6 +341,14 @@ def test_the_backlog_is_sized_by_the_pace_of_the_repair(state):
 
 
 @pytest.mark.slow
+def test_a_backlog_that_stays_small_for_lack_of_commits_gets_a_warning(state):
+    """This leader repairs a log quickly, but commits only three times a second."""
+    results, report = check_all(state, replica(style="slow,heartbeats"), "--only=backlog", "--timeout=1m")
+    assert results in (["passed"], ["not_tested"]), report
+    assert re.search(r"in backlog, only \d+\.\d puts a second were acknowledged", str(report["warnings"])), report
+
+
+@pytest.mark.slow
 def test_a_repair_that_never_ends_reaches_the_limit(state):
     program = changed_skeleton("self.on_message(message)", """self.store["next"] = self.store.get("next", 10 ** 6) - ("key" in message)
                 "key" in message and self.network.send("FFFF", {"type": "append", "prev_index": self.store["next"]})
