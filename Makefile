@@ -49,12 +49,13 @@ endif
 # functions, and with a read-only table of library functions. _FORTIFY_SOURCE needs an optimizing compiler,
 # and hides errors from sanitizers. Without -fno-semantic-interposition, -fPIC prevents that public functions are
 # inlined. -g1 is enough for backtraces, and compiles faster; CFLAGS=-g adds the variables.
-OPTIMIZE  := -O2 -g1 -fno-semantic-interposition
+LEVEL     := -O2
+OPTIMIZE   = $(LEVEL) -g1 -fno-semantic-interposition
 HARDEN    := -fPIC -fstack-protector-strong
 FORTIFY   := $(if $(SANITIZE)$(filter -O0,$(CFLAGS))$(findstring _FORTIFY_SOURCE,$(CPPFLAGS) $(CFLAGS)),,-U_FORTIFY_SOURCE -D_FORTIFY_SOURCE=2)
-INCLUDES  := -Iinclude -Ihive/common -include include/hive/banned.h
+INCLUDES  := -Iinclude -Ihive/common -include hive/banned.h
 
-COMPILE = $(CC) -D_GNU_SOURCE $(INCLUDES) $(PACKAGE_FLAGS) -std=c17 $(OPTIMIZE) $(FORTIFY) $(HARDEN) \
+COMPILE = $(CC) -D_GNU_SOURCE $(FIRST_INCLUDES) $(INCLUDES) $(PACKAGE_FLAGS) -std=c17 $(OPTIMIZE) $(FORTIFY) $(HARDEN) \
           -fno-omit-frame-pointer $(WARNINGS) $(SANITIZE) -pthread $(CPPFLAGS) $(CFLAGS)
 LINK    = $(CC) -pie -Wl,-z,relro,-z,now $(RUN_PATH) $(SANITIZE) -pthread $(LINKER) $(CFLAGS) $(LDFLAGS)
 
@@ -78,6 +79,8 @@ SYSTEMS_SOURCES  := $(wildcard hive/common/systems/*.c hive/common/systems/*/*.c
 CORE_SOURCES     := $(filter-out hive/common/% $(EMBED_SOURCES),$(wildcard hive/*/*.c hive/*/*/*.c))
 HIVETOP_SOURCES  := $(wildcard hivetop/*.c hivetop/*/*.c)
 LAUNCHER_SOURCES := $(wildcard launcher/*.c launcher/*/*.c)
+PROGRAM_SOURCES  := $(wildcard hive/*.c) $(COMMON_SOURCES) $(EMBED_SOURCES) $(SYSTEMS_SOURCES) $(CORE_SOURCES) \
+                    $(HIVETOP_SOURCES) $(LAUNCHER_SOURCES)
 UNIT_SOURCES     := $(wildcard tests/unit/*/*.c)
 TESTLIB_SOURCES  := $(wildcard tests/lib/*.c)
 BENCH_SOURCES    := $(wildcard tests/bench/*.c)
@@ -137,6 +140,29 @@ $(OBJ)/tests/unit/%.o: override OPTIMIZE := -O0 -g1
 $(OBJ)/tests/unit/%.o: FORTIFY :=
 $(BUILD)/unit/%: LINKER = $(if $(SANITIZE),,$(GOLD))
 GOLD = $(call once,GOLD,command -v ld.gold >/dev/null && echo -fuse-ld=gold)
+
+# Only code whose speed matters gets -O2: the paths of reads and writes, the scheduler, what generates or relays
+# traffic, and what hivetop does for each frame. The rest of the programs gets -Og, which compiles much faster.
+HOT_SOURCES := $(patsubst %,hive/%/%,faults io queen raft replica scheduler state store) \
+               $(patsubst %,hive/common/%/%,base client diagram history httpd relay security) \
+               $(patsubst %,hive/api/%.c,answer entries forward health kv kv_prefix leases routes txn watch watch_feed) \
+               $(patsubst %,hivetop/%/%,model recording source terminal views) hivetop/ui/keys.c \
+               launcher/load/% launcher/relay/% launcher/check/traffic.c
+$(call objects,$(filter-out $(HOT_SOURCES),$(PROGRAM_SOURCES))): LEVEL := -Og
+
+# gcc reads banned.h.gch in place of banned.h, and so has the usual system headers without parsing them; clang ignores
+# it. A precompiled header fits only the flags that it was made with. CI builds without it, to notice a missing #include.
+PRECOMPILED := $(OBJ)/precompiled-O2/hive/banned.h.gch $(OBJ)/precompiled-Og/hive/banned.h.gch
+ifeq ($(CI)$(VARIANT)$(CPPFLAGS)$(CFLAGS)$(origin OPTIMIZE),file)
+$(call objects,$(PROGRAM_SOURCES)): FIRST_INCLUDES = -I$(OBJ)/precompiled$(LEVEL)
+$(OBJ)/hive/common/httpd/tcp_info.o: FIRST_INCLUDES = # its <linux/tcp.h> conflicts with <uv.h>
+$(call objects,$(PROGRAM_SOURCES)): include/hive/banned.h | $(PRECOMPILED)
+endif
+$(PRECOMPILED): INCLUDES := -Iinclude
+$(PRECOMPILED): LEVEL = $*
+$(PRECOMPILED): $(OBJ)/precompiled%/hive/banned.h.gch: hive/common/base/precompiled.h Makefile
+	@mkdir -p $(@D)
+	$(call show,CC,$<)$(COMPILE) -MD -MP -x c-header -o $@ $<
 
 $(OBJ)/hive/api/openapi.o: share/task.schema.json
 $(OBJ)/launcher/replicas/lab.o: $(wildcard share/lab/*)

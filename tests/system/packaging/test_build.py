@@ -46,7 +46,7 @@ def test_new_flags_compile_again_and_nothing_else_does(tmp_path, monkeypatch):
 
     def compiled(*arguments, **environment):
         shown = make(f"BUILD={tmp_path}", f"COMMON_SOURCES={first} {second}", str(library), *arguments, **environment)
-        return sorted(re.findall(r"CC +(\S+)", shown))
+        return sorted(re.findall(r"CC +(\S+\.c)\b", shown))
 
     def has_variables():
         shown = subprocess.run(["readelf", "--debug-dump=info", library], capture_output=True, text=True, check=True)
@@ -64,6 +64,43 @@ def test_new_flags_compile_again_and_nothing_else_does(tmp_path, monkeypatch):
     quoted = """CPPFLAGS=-DEXTRA='"a  b"'"""
     assert compiled(quoted) == sources and not has_variables()
     assert compiled(quoted) == []
+
+
+@pytest.fixture
+def compile_probe(tmp_path, monkeypatch):
+    """Compiles a text as a file of the launcher, in a tree that has only the Makefile and the headers."""
+    for name in ("CI", "CPPFLAGS", "CFLAGS", "MAKEFLAGS", "MAKELEVEL", "MFLAGS"):
+        monkeypatch.delenv(name, raising=False)
+    for name in ("Makefile", "include", "hive", "share", "build/packages"):
+        (tmp_path / name).parent.mkdir(exist_ok=True)
+        (tmp_path / name).symlink_to(os.path.join(ROOT, name))
+    (tmp_path / "launcher").mkdir()
+
+    def compile_text(text, *arguments):
+        (tmp_path / "launcher/probe.c").write_text(f"int probe(char *text);\nint probe(char *text) {{ {text} }}\n")
+        return subprocess.run(["make", "-W", "launcher/probe.c", "build/obj/launcher/probe.o", *arguments], cwd=tmp_path,
+                              env={**os.environ, "CCACHE_DISABLE": "1"}, capture_output=True, text=True, check=False)
+
+    return compile_text
+
+
+def test_the_precompiled_header_hides_no_missing_include_from_ci_and_no_banned_function(compile_probe):
+    lacks_errno_h = "return *text + EINVAL;"
+    if "clang" not in subprocess.getoutput(os.environ.get("CC", "cc") + " --version"):
+        assert compile_probe(lacks_errno_h).returncode == 0, "the precompiled header is not used"
+    for setting in ("CI=true", "CFLAGS=-O2", "OPTIMIZE=-O1"):
+        assert "EINVAL" in compile_probe(lacks_errno_h, setting).stderr
+    assert "poisoned" in compile_probe("return atoi(text);").stderr
+
+
+@pytest.mark.parametrize("source, arguments, level", [
+    ("hive/raft/step", [], "-O2"), ("hive/api/kv", [], "-O2"), ("hivetop/terminal/cells", [], "-O2"),
+    ("hive/cli/cli", [], "-Og"), ("hive/cli/cli", ["CFLAGS=-O2"], "-O2"), ("hive/cli/cli", ["OPTIMIZE=-O0"], "-O0")])
+def test_only_hot_code_is_fully_optimized_unless_the_caller_decides(source, arguments, level, monkeypatch):
+    monkeypatch.delenv("CFLAGS", raising=False)
+    target = os.path.relpath(os.path.join(BUILD, f"obj/{source}.o"), ROOT)
+    command = make("-n", "-W", f"{source}.c", "V=1", target, *arguments).splitlines()[-1]
+    assert re.findall(r" (-O\w)", command)[-1] == level
 
 
 def test_a_file_is_one_short_line():
