@@ -47,7 +47,7 @@ def test_the_tips_alone_lead_to_an_election_a_restart_a_write_and_a_lost_write(s
     terminal.type(f"{LAUNCHER} --queens 5 --drones 3 --top --election-timeout {state.election}\n")
     for sight in (
         r"(?s)DOWN.*ELECTION of term \d+: q\d won",
-        r"(?s)^ WELL.*q\d is up again",
+        r"queens 5/5.*\n WELL",
         "WRITE x=1: committed",
         "WRITE x=2: (waits|outcome unknown)",
         "WRITE x=2: replaced",

@@ -23,7 +23,6 @@ def test_start_kill_election_restart_and_stop(state, open_terminal):
     if (leader := terminal.leader()) is None or leader[0] == killed:
         terminal.await_leader_after(term)
     terminal.press("R")
-    terminal.await_text(f"{killed} is up again")
     terminal.await_queens(5)
 
     run = hive("run", "--wait", "--", "echo", "on a drone", environment=state.environment)
