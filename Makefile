@@ -242,7 +242,7 @@ $(BIN)/launcher: $(call objects,$(LAUNCHER_SOURCES)) $(SYSTEMS) $(COMMON)
 # What the simulator runs of a queen. The rest (libuv, clocks, threads, sockets) has other definitions in
 # tests/sim/. Calls of the wrapped functions go through tests/sim/observer.c or loop.c.
 SIM_TESTED  := $(wildcard hive/raft/*.c hive/state/*.c hive/store/*.c hive/replica/*.c) hive/io/snapshots.c \
-               $(foreach f,lag queen recover status trace trace_replication warnings watch,hive/queen/$(f).c)
+               $(foreach f,lag queen recover status trace trace_members trace_replication warnings watch,hive/queen/$(f).c)
 SIM_WRAPPED := hive_clock_monotonic_ms hive_clock_boot_ms hive_clock_offset_ms hive_clock_monotonic_us hive_log_write \
                store_open store_free_bytes raft_step replica_create replica_snapshot_more \
                replica_snapshot_failed snapshots_have_room

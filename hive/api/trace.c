@@ -68,23 +68,12 @@ void handle_trace_entry(struct hive_request *request, void *context)
 
 /* ---- GET /events ---- */
 
-static void append_event(struct hive_buffer *json, const struct trace_event *event, uint64_t number,
-                         const struct raft_configuration *members)
+static void append_event(struct hive_buffer *json, const struct trace *trace, const struct trace_event *event,
+                         uint64_t number)
 {
     static const struct hive_event empty;
-    const struct raft_member *peer = raft_configuration_find(members, event->peer);
-    struct hive_event item = {
-        .number = number,
-        .time_us = event->time_us,
-        .kind = event->kind,
-        .term = event->term,
-        .from = event->from,
-        .to = event->to,
-        .voters = event->voters,
-        .reason_code = (int)event->reason_code,
-    };
-    snprintf(item.peer, sizeof item.peer, "%.*s", (int)sizeof item.peer - 1, peer ? peer->address : "");
-    snprintf(item.reason, sizeof item.reason, "%s", event->reason ? event->reason : "");
+    struct hive_event item;
+    trace_export_event(trace, event, number, &item);
     hive_buffer_append_text(json, json->data[json->size - 1] == '[' ? "{" : ",{");
     hive_json_append_fields(json, event_all_fields, &empty, &item);
     hive_buffer_append_text(json, "}");
@@ -110,14 +99,13 @@ void handle_list_events(struct hive_request *request, void *context)
     uint64_t number = 0;
     if (answer_if_drone(request, node) || !read_after(request, "the number of an event", &number))
         return;
-    struct raft_configuration members;
+    const struct trace *trace = queen_trace(node->queen);
     struct hive_buffer json = {0};
-    queen_members(node->queen, &members, NULL);
     begin_answer(&json, node);
     hive_buffer_append_text(&json, ",\"events\":[");
     const struct trace_event *event;
-    while ((event = trace_next_event(queen_trace(node->queen), number, &number)))
-        append_event(&json, event, number, &members);
+    while ((event = trace_next_event(trace, number, &number)))
+        append_event(&json, trace, event, number);
     hive_buffer_append_text(&json, "]}");
     hive_request_reply_json(request, 200, &json);
 }

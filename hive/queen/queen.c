@@ -753,6 +753,7 @@ static void configuration(void *context, const struct raft_configuration *member
     struct queen *queen = context;
     hive_log_info("members changed", LOG_N("index", members->index), LOG_N("members", members->count));
     peers_set_members(queen->peers, members);
+    trace_members(queen->trace, members);
 }
 
 static bool snapshot_begin(void *context, const struct raft_snapshot *snapshot)
@@ -1155,6 +1156,7 @@ int queen_start(const struct queen_config *config, struct queen **started, struc
     queen->snapshots = snapshots_open(config->loop, queen->store, &snapshots_owner, queen);
     queen->peers = open_peers(queen);
     peers_set_members(queen->peers, raft_configuration(raft));
+    trace_members(queen->trace, raft_configuration(raft));
     trace_add_event(queen->trace,
                     &(struct trace_event){.kind = HIVE_EVENT_STARTED, .term = raft_current_term(raft)});
     status_init(&queen->status, queen->replica);

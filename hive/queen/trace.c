@@ -4,6 +4,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "client/replication_events.h"
@@ -78,15 +79,15 @@ static bool is_repetition(const struct trace_event *event, const struct trace_ev
 {
     if (event->kind == HIVE_EVENT_PRE_VOTE && event->peer)
         return false; /* it had a leader again, and has lost it */
-    if (event_is_in(event->kind, EVENTS_OF_REPLICATION))
-        return false; /* trace_replication.c limits these itself */
+    if (event_is_in(event->kind, EVENTS_OF_REPLICATION | EVENTS_OF_VOTERS))
+        return false; /* their callers limit these */
     return before->kind == event->kind && before->term == event->term && before->peer == event->peer &&
-           before->from == event->from &&
+           before->from == event->from && before->voters == event->voters &&
            (event->kind != HIVE_EVENT_REFUSED || before->reason_code == event->reason_code) &&
            event->time_us - before->last_us < REPEATED_US;
 }
 
-void trace_add_event(struct trace *trace, const struct trace_event *event)
+bool trace_add_event(struct trace *trace, const struct trace_event *event)
 {
     struct trace_event added = *event;
     added.time_us = added.last_us = hive_clock_monotonic_us();
@@ -97,10 +98,11 @@ void trace_add_event(struct trace *trace, const struct trace_event *event)
             break; /* a new search for a leader repeats nothing of the one before */
         if (is_repetition(&added, before)) {
             before->last_us = added.time_us;
-            return;
+            return false;
         }
     }
     trace->events[trace->event_count++ % TRACE_EVENTS] = added;
+    return true;
 }
 
 const struct trace_event *trace_next_event(const struct trace *trace, uint64_t after, uint64_t *number)
@@ -111,6 +113,25 @@ const struct trace_event *trace_next_event(const struct trace *trace, uint64_t a
         return NULL;
     *number = after + 1;
     return &trace->events[after % TRACE_EVENTS];
+}
+
+void trace_export_event(const struct trace *trace, const struct trace_event *event, uint64_t number,
+                        struct hive_event *item)
+{
+    *item = (struct hive_event){
+        .number = number,
+        .time_us = event->time_us,
+        .kind = event->kind,
+        .term = event->term,
+        .from = event->from,
+        .to = event->to,
+        .voters = event->voters,
+        .reason_code = (int)event->reason_code,
+    };
+    const char *peer =
+        event->kind == HIVE_EVENT_VOTERS ? event->addresses : trace_address_of(trace, event->peer);
+    snprintf(item->peer, sizeof item->peer, "%s", peer);
+    snprintf(item->reason, sizeof item->reason, "%s", event->reason ? event->reason : "");
 }
 
 /* ---- messages ---- */
@@ -245,12 +266,21 @@ void trace_role(struct trace *trace, const struct raft *raft, const struct raft_
         .reason = change->reason,
         .reason_code = change->reason_code,
     };
-    if (change->role == RAFT_CANDIDATE) {
-        event.voters = (int)raft_configuration_voters(raft_configuration(raft));
-        event.peer = trace->leader != trace->self ? trace->leader : 0; /* which it has lost */
-        trace->leader = 0;
+    if (change->role != RAFT_CANDIDATE) {
+        trace_add_event(trace, &event);
+        return;
     }
-    trace_add_event(trace, &event);
+    const struct raft_configuration *configuration = raft_configuration(raft);
+    event.voters = (int)raft_configuration_voters(configuration);
+    event.peer = trace->leader != trace->self ? trace->leader : 0; /* which it has lost */
+    trace->leader = 0;
+    if (change->reason_code == HIVE_REASON_TRANSFER && trace->term + 1 == event.term && trace->last_leader)
+        event.peer = trace->last_leader; /* a pre-vote may have come before the leader's message */
+    /* A leader that this queen has never known as a member may have joined lately. */
+    bool was_member = trace_address_of(trace, event.peer)[0];
+    EVENT_LEADER_IS_REMOVED(&event) = was_member && !raft_configuration_find(configuration, event.peer);
+    if (trace_add_event(trace, &event))
+        trace_add_voters(trace, configuration, event.term, 0);
 }
 
 static void add_leader(struct trace *trace, const struct raft *raft)
@@ -258,7 +288,7 @@ static void add_leader(struct trace *trace, const struct raft *raft)
     raft_id leader = raft_leader(raft);
     if (leader == 0 || (leader == trace->leader && raft_current_term(raft) == trace->term))
         return;
-    trace->leader = leader;
+    trace->leader = trace->last_leader = leader;
     trace->term = raft_current_term(raft);
     trace->leader_changes++;
     if (leader != trace->self)

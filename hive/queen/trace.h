@@ -54,7 +54,18 @@ struct trace_event {
     /* Static; NULL: none. */
     const char *reason;
     enum hive_reason reason_code;
+    /* Of HIVE_EVENT_VOTERS: addresses, with commas between them. */
+    char addresses[HIVE_EVENT_NODES_BYTES];
 };
+
+/* A present or former member. Events outlast memberships, and must still name their peers. */
+struct trace_member {
+    raft_id id;
+    char address[HIVE_EVENT_NODES_BYTES];
+};
+
+/* All present members, and at least as many former ones. */
+#define TRACE_MEMBERS (2 * HIVE_QUEENS)
 
 /* A message to another queen. */
 struct trace_message {
@@ -84,6 +95,8 @@ struct trace {
     enum raft_role role;
     /* 0: none since the last election began. */
     raft_id leader;
+    /* The last leader that was known, and its term. */
+    raft_id last_leader;
     raft_term term;
     uint64_t leader_changes;
     struct {
@@ -94,6 +107,9 @@ struct trace {
     struct raft_position followed;
     bool is_followed_committed;
     struct trace_peer peers[HIVE_QUEENS];
+    /* In the order in which they were last seen in a configuration. */
+    struct trace_member members[TRACE_MEMBERS];
+    size_t member_count;
 
     /* The rings. trace_create does not clear them. */
     struct trace_message messages[HIVE_MOTION_MESSAGES];
@@ -113,12 +129,16 @@ void trace_visit(const struct trace *trace, raft_index index,
                  void (*visit)(const struct trace_record *record, void *context), void *context);
 
 /* Records an event, now. One that is repeated every few seconds, such as the pre-votes of a queen that is cut
- * off, is recorded once. */
-void trace_add_event(struct trace *trace, const struct trace_event *event);
+ * off, is recorded once. Returns false for such a repetition. */
+bool trace_add_event(struct trace *trace, const struct trace_event *event);
 
 /* The first event with a number above `after`, whose number is then stored in `*number`. NULL: there is
  * none. */
 const struct trace_event *trace_next_event(const struct trace *trace, uint64_t after, uint64_t *number);
+
+/* Fills in `item` as GET /events reports the event with this number. */
+void trace_export_event(const struct trace *trace, const struct trace_event *event, uint64_t number,
+                        struct hive_event *item);
 
 /* Record what the queen does: it sends a request; has received a reply; answers a request of that term;
  * writes to its log; has synced it; changes its role; or has made a step, in which entries were committed and
@@ -130,6 +150,18 @@ void trace_write(struct trace *trace, const struct raft *raft, const struct raft
 void trace_synced(struct trace *trace, const struct raft *raft, int64_t time_us);
 void trace_role(struct trace *trace, const struct raft *raft, const struct raft_transition *change);
 void trace_progress(struct trace *trace, const struct raft *raft, raft_index applied);
+
+/* ---- trace_members.c ---- */
+
+/* Records that the queen has started with these members, or that its members have changed. */
+void trace_members(struct trace *trace, const struct raft_configuration *configuration);
+
+/* Returns the address of a present or former member, or an empty text if it is unknown. */
+const char *trace_address_of(const struct trace *trace, raft_id id);
+
+/* Records the events that list the voters of the configuration, for an election in `term`, or for the entry with that term and `index`. */
+void trace_add_voters(struct trace *trace, const struct raft_configuration *configuration, raft_term term,
+                      raft_index index);
 
 /* ---- trace_replication.c: their parts for the followed entry, and for peers that catch up ---- */
 

@@ -69,6 +69,8 @@ void trace_replication_write(struct trace *trace, const struct raft *raft, const
         struct trace_event event = {.voters = (int)raft_configuration_voters(raft_configuration(raft))};
         EVENT_VALUE(&event) = value;
         add_step(trace, HIVE_EVENT_APPENDED, raft_leader(raft), event);
+        if (raft_leader(raft) == trace->self)
+            trace_add_voters(trace, raft_configuration(raft), entry->term, entry->index);
     }
 }
 
@@ -79,7 +81,7 @@ void trace_replication_synced(struct trace *trace, const struct raft *raft)
     raft_index followed = trace->followed.index;
     if (raft_role(raft) != RAFT_LEADER || followed <= trace->synced || followed > raft_durable_index(raft))
         return;
-    bool is_voter = raft_configuration_find(raft_configuration(raft), trace->self) != NULL;
+    bool is_voter = raft_membership_status(raft) == RAFT_STATUS_VOTER;
     add_step(trace, HIVE_EVENT_STORED, trace->self, (struct trace_event){.voters = is_voter});
 }
 

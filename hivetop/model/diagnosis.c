@@ -909,13 +909,13 @@ void diagnosis_make(const struct model *model, const struct summary *summary, st
         set(diagnosis, SEVERITY_BAD, "NO WRITES", "they are refused");
     else if (lacks_majority && summary->may_work_unseen)
         set(diagnosis, SEVERITY_UNKNOWN, "UNKNOWN", "cannot tell from this machine whether writes work");
-    else if (is_unstable(model, summary) && quorum_exists(model, summary->needed))
+    else if (is_unstable(model, summary) && quorum_exists(model, summary))
         set_unstable(diagnosis, summary);
     else if (summary->spare < 0 && !summary->is_divided)
         set(diagnosis, SEVERITY_BAD, "NO WRITES", "%d of %d %ss %s, but %d %s needed", summary->queens_up,
             summary->queens, member, describe_counted(model, summary), summary->needed,
             summary->needed == 1 ? "is" : "are");
-    else if (!summary->leader && (summary->spare < 0 || !quorum_exists(model, summary->needed)))
+    else if (!summary->leader && (summary->spare < 0 || !quorum_exists(model, summary)))
         set(diagnosis, SEVERITY_BAD, "NO WRITES", "no %s can reach a majority", member);
     else if (!summary->leader && !has_failed_elections(model))
         set(diagnosis, SEVERITY_BAD, "NO LEADER", "the %ss are electing one", member);

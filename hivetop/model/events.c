@@ -9,6 +9,7 @@
 
 #include "base/reason.h"
 #include "client/replication_events.h"
+#include "client/story.h"
 #include "hive/memory.h"
 
 void events_finish(struct events *events)
@@ -20,8 +21,28 @@ void events_finish(struct events *events)
 /* A leader that is back has recovered only if it leads this long: after a pause, it may step down at once. */
 #define RECOVERY_MS 300
 
+/* Returns the candidacy with which the queen has won, or NULL. */
+static const struct event *candidacy_of(const struct events *events, const struct event *elected)
+{
+    for (const struct event *event = elected; event-- > events->items;)
+        if (event->story_kind == HIVE_EVENT_CANDIDATE && event->term == elected->term &&
+            strcmp(event->node, elected->node) == 0)
+            return event;
+    return NULL;
+}
+
+/* Returns true if the event is a signal of the launcher. Unlike other losses, it is not noticed late. */
+static bool is_signal(const struct event *event)
+{
+    return event->story_kind == HIVE_EVENT_KILLED || event->story_kind == HIVE_EVENT_TERMINATED ||
+           event->story_kind == HIVE_EVENT_PAUSED;
+}
+
 const struct event *events_cause(const struct events *events, const struct event *elected)
 {
+    const struct event *candidacy = candidacy_of(events, elected);
+    if (candidacy && candidacy->follows_removal)
+        return NULL;
     const struct event *before = elected;
     while (before > events->items && (before == elected || before->kind != EVENT_ELECTED))
         before--;
@@ -39,6 +60,8 @@ const struct event *events_cause(const struct events *events, const struct event
                 event->kind == EVENT_LOST && elected->term > before->term + 1 + terms_without_leader;
             continue;
         }
+        if (candidacy && event > candidacy && is_signal(event))
+            continue; /* the election was under way already */
         if (event->kind == EVENT_BACK && end_ms - event->time_ms >= RECOVERY_MS)
             break;
         if (event->kind == EVENT_LOST && may_have_other_leader)
@@ -61,10 +84,8 @@ const char *events_fate(const struct events *events, const struct event *elected
     if (cause->has_causes && fates[cause->story_kind])
         return fates[cause->story_kind];
     /* Without a launcher, only its successor knows that it has not failed. */
-    for (const struct event *event = events->items; event < elected; event++)
-        if (event->is_handover && event->term == elected->term)
-            return "handed over";
-    return "was lost";
+    const struct event *candidacy = candidacy_of(events, elected);
+    return candidacy && candidacy->is_handover ? "handed over" : "was lost";
 }
 
 /* Makes room for an event. NULL: it is older than all others of a full list. */
@@ -120,6 +141,7 @@ void events_add_from_story(struct events *events, const struct hive_event *from,
     event->story_kind = from->kind;
     event->term = from->term;
     event->is_handover = from->kind == HIVE_EVENT_CANDIDATE && hive_reason_of(from) == HIVE_REASON_TRANSFER;
+    event->follows_removal = story_follows_removal(from);
     memcpy(event->story_node, from->node, sizeof event->story_node);
     snprintf(event->node, sizeof event->node, "%.*s", HIVE_NAME_BYTES - 1, from->node);
     snprintf(event->text, sizeof event->text, "%s", text);

@@ -43,8 +43,8 @@ struct event {
     char story_node[HIVE_EVENT_NODES_BYTES];
     /* 0: not known. */
     uint64_t term;
-    /* A candidacy at the request of the leader. */
-    bool is_handover;
+    /* A candidacy at the request of the leader, and one at the request of a leader that was removed. */
+    bool is_handover, follows_removal;
 };
 
 struct events {

@@ -3,6 +3,7 @@
 #include "model/last_election.h"
 
 #include <stdio.h>
+#include <string.h>
 
 #include "client/replication_events.h"
 #include "client/story.h"
@@ -115,8 +116,14 @@ static void add_lanes(const struct model *model, struct lanes *lanes)
 
 static void shorten_names(const struct model *model, struct lanes *lanes)
 {
-    for (int lane = 0; lane < lanes->count - lanes->has_client && lane < (int)model->queen_count; lane++)
-        last_election_name(model, model->nodes[lane], lanes->names[lane]);
+    for (int lane = 0; lane < lanes->count - lanes->has_client; lane++) {
+        for (size_t i = 0; i < model->queen_count; i++) {
+            if (strncmp(model->nodes[i]->name, lanes->names[lane], HIVE_NAME_BYTES - 1) == 0) {
+                last_election_name(model, model->nodes[i], lanes->names[lane]);
+                break;
+            }
+        }
+    }
 }
 
 /* Finds the steps of the write that `request` belongs to. After a redirect, a write has two requests. */

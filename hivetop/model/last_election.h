@@ -8,10 +8,9 @@
 #include "model/model.h"
 
 struct last_election {
-    /* The election. Its first lanes are the model's queens, in their order. It has no steps if none is
-     * known. */
+    /* The election, with the queens of its time. It has no steps if none is known. */
     struct election election;
-    /* The write, whose lanes begin in the same way. At most one of the two diagrams has steps. */
+    /* The write. At most one of the two diagrams has steps. */
     struct write_diagram write;
     /* If the queens report no events: the changes of role that were seen. */
     struct hive_story observed;

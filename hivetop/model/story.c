@@ -5,6 +5,7 @@
 #include "base/reason.h"
 #include "client/replication_events.h"
 #include "client/story.h"
+#include "model/format.h"
 #include "model/model_private.h"
 
 #define WRITES_KEPT  4
@@ -85,11 +86,18 @@ static bool claim_event(struct model *model, const struct hive_event *event)
     return is_own;
 }
 
-static void use_name(const struct model *model, char address[HIVE_EVENT_NODES_BYTES])
+/* Returns the name of the node with this address. A former member is named like the nodes without a name, which leave
+ * out a host that they share. */
+static const char *present_name(const void *context, const char *address)
 {
-    const struct node *node = address[0] ? model_node(model, address) : NULL;
+    const struct model *model = context;
+    const struct node *node = model_node(model, address);
     if (node)
-        snprintf(address, HIVE_EVENT_NODES_BYTES, "%.*s", HIVE_EVENT_NODES_BYTES - 1, node->name);
+        return node->name;
+    const struct node *first = model->node_count ? model->nodes[0] : NULL;
+    if (first && first->host_bytes && strncmp(first->address, address, first->host_bytes + 1) == 0)
+        return address + first->host_bytes;
+    return address;
 }
 
 /* Returns true if the event says that a follower has caught up which was started after the leader's election.
@@ -100,6 +108,16 @@ static bool has_caught_up_after_start(const struct hive_story *story, const stru
         return false;
     const struct hive_event *start = story_last_before(story, event, HIVE_EVENT_RUN, event->peer, 0);
     return start && story_last_before(story, start, HIVE_EVENT_LEADER, event->node, event->term);
+}
+
+/* Appends the cause to the sentence about a new leader, if that cause is the removal of the old one. */
+static void append_removal(const struct hive_story *story, const struct hive_event *elected, char *text,
+                           size_t bytes)
+{
+    const struct hive_event *candidacy =
+        story_last_before(story, elected, HIVE_EVENT_CANDIDATE, elected->node, elected->term);
+    if (candidacy && story_follows_removal(candidacy))
+        format_append(text, bytes, ", as %s was removed", candidacy->peer);
 }
 
 /* Adds an event of the story to the model's list of events for the screen. The death and the return of a node
@@ -113,6 +131,8 @@ static void show_event(struct model *model, const struct hive_event *event, bool
     hive_story_describe(&model->story, event, text, sizeof text);
     if (claim_event(model, event))
         snprintf(text + strlen(text), sizeof text - strlen(text), " by you");
+    if (event->kind == HIVE_EVENT_LEADER)
+        append_removal(&model->story, event, text, sizeof text);
     if (event->kind == HIVE_EVENT_FOLLOWER && hive_reason_of(event) == HIVE_REASON_MAJORITY_LOST) {
         bool is_old = model_has_newer_leader(model, event->term); /* it was paused, for example: no loss */
         level = is_old ? EVENT_INFO : EVENT_BAD;
@@ -163,8 +183,9 @@ static void forget_old_writes(struct hive_story *story, uint64_t value)
     for (size_t i = 0; i < story->count; i++) {
         const struct hive_event *event = &story->items[i];
         bool names_entry = event->kind == HIVE_EVENT_APPENDED && !event->peer[0];
-        if (i >= end || !event_is_in(event->kind, EVENTS_OF_WRITE) ||
-            (names_entry && EVENT_VALUE(event) + ENTRIES_KEPT > value))
+        bool is_of_write = event_is_in(event->kind, EVENTS_OF_WRITE) ||
+                           (event->kind == HIVE_EVENT_VOTERS && EVENT_ENTRY_INDEX(event));
+        if (i >= end || !is_of_write || (names_entry && EVENT_VALUE(event) + ENTRIES_KEPT > value))
             story->items[kept++] = *event;
     }
     story->count = kept;
@@ -173,14 +194,14 @@ static void forget_old_writes(struct hive_story *story, uint64_t value)
 static void add_to_story(struct model *model, const struct hive_event *event, bool is_missed)
 {
     struct hive_event named = *event;
-    use_name(model, named.node);
-    use_name(model, named.peer);
+    story_use_names(&model->story, &named, present_name, model);
     if (event->kind == HIVE_EVENT_WRITE_SENT)
         forget_old_writes(&model->story, EVENT_VALUE(event));
     const struct hive_event *added = hive_story_add(&model->story, &named);
     model->has_open_story |= added != NULL;
-    /* The other events of a write appear only in its diagram. */
-    if (added && (!event_is_in(event->kind, EVENTS_OF_WRITE) || looks[event->kind].is_shown))
+    /* The other events of a write, and the lists of voters, appear only in diagrams. */
+    if (added &&
+        (!event_is_in(event->kind, EVENTS_OF_WRITE | EVENTS_OF_VOTERS) || looks[event->kind].is_shown))
         show_event(model, added, is_missed);
 }
 

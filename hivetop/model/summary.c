@@ -65,6 +65,24 @@ static bool has_vote(const struct summary *summary, const struct node *node)
     return peer && (!peer->kind[0] || strcmp(peer->kind, "voter") == 0);
 }
 
+/* Returns true unless the queen itself reports that it has no vote. A wiped queen has the address of a voter, but is no
+ * member until it has joined again. Before the cluster has formed, no queen is a member yet. */
+static bool can_vote(const struct summary *summary, const struct node *node)
+{
+    return claims_vote(node) && !(summary->lister && strcmp(node->health.standing, "none") == 0);
+}
+
+bool summary_is_voter(const struct summary *summary, const struct node *node)
+{
+    if (!has_vote(summary, node))
+        return false;
+    if (!is_up(node))
+        return true;
+    if (summary->leader) /* a queen learns of its promotion later than the leader */
+        return strcmp(node->health.standing, "none") != 0;
+    return can_vote(summary, node);
+}
+
 /* ---- facts ---- */
 
 /* Takes a fact of the node's answer, if it is better known than `*known`. */
@@ -171,7 +189,7 @@ static bool is_in_contact(const struct model *model, const struct summary *summa
     const struct node *leader = summary->leader;
     const struct hive_peer_health *peer = summary_peer(summary, node->address);
     if (!leader) /* another queen may have taken the address of a voter */
-        return !is_up(node) || claims_vote(node);
+        return !is_up(node) || can_vote(summary, node);
     if (leader == node)
         return true;
     if (quorum_is_cut(leader, node)) /* before the leader detects it */
@@ -301,8 +319,8 @@ static int count_reachable(const struct model *model, const struct summary *summ
             continue;
         for (size_t j = 0; j < model->queen_count; j++) {
             const struct node *other = model->nodes[j];
-            reached += is_up(other) && has_vote(summary, other) && claims_vote(other) &&
-                       (j == i || !quorum_is_cut(one, other));
+            reached +=
+                is_up(other) && summary_is_voter(summary, other) && (j == i || !quorum_is_cut(one, other));
         }
         most = reached > most ? reached : most;
     }
@@ -511,10 +529,11 @@ bool quorum_is_cut(const struct node *one, const struct node *other)
 }
 
 /* Answers, has a vote, and helps to commit. */
-static bool counts(const struct node *node)
+static bool counts(const struct summary *summary, const struct node *node)
 {
     return node->role == HIVE_ROLE_QUEEN && node->condition == CONDITION_UP &&
-           node->health.raft_state != HIVE_RAFT_LEARNER && !refuses_entries(node);
+           node->health.raft_state != HIVE_RAFT_LEARNER && summary_is_voter(summary, node) &&
+           !refuses_entries(node);
 }
 
 static bool is_down_after(const struct action *action, const struct node *node)
@@ -535,27 +554,27 @@ static bool is_cut_after(const struct action *action, const struct node *one, co
 }
 
 /* Whether there is a quorum after the action (NULL: now). */
-static bool has_quorum(const struct model *model, int needed, const struct action *action)
+static bool has_quorum(const struct model *model, const struct summary *summary, const struct action *action)
 {
     for (size_t i = 0; i < model->queen_count; i++) {
         const struct node *leader = model->nodes[i];
-        if (!counts(leader) || is_down_after(action, leader))
+        if (!counts(summary, leader) || is_down_after(action, leader))
             continue;
         int reached = 1;
         for (size_t j = 0; j < model->queen_count; j++) {
             const struct node *other = model->nodes[j];
-            reached += j != i && counts(other) && !is_down_after(action, other) &&
+            reached += j != i && counts(summary, other) && !is_down_after(action, other) &&
                        !is_cut_after(action, leader, other);
         }
-        if (reached >= needed)
+        if (reached >= summary->needed)
             return true;
     }
     return false;
 }
 
-bool quorum_exists(const struct model *model, int needed)
+bool quorum_exists(const struct model *model, const struct summary *summary)
 {
-    return has_quorum(model, needed, NULL);
+    return has_quorum(model, summary, NULL);
 }
 
 bool quorum_is_lost_by(const struct model *model, const struct action *action)
@@ -565,5 +584,5 @@ bool quorum_is_lost_by(const struct model *model, const struct action *action)
         action->kind != ACTION_RESTART && action->kind != ACTION_CUT && action->kind != ACTION_PARTITION)
         return false;
     summary_of(model, &summary);
-    return has_quorum(model, summary.needed, NULL) && !has_quorum(model, summary.needed, action);
+    return has_quorum(model, &summary, NULL) && !has_quorum(model, &summary, action);
 }

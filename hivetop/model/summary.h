@@ -96,8 +96,11 @@ int64_t summary_behind(const struct model *model, const struct summary *summary,
 /* The link is cut, in one direction at least. */
 bool quorum_is_cut(const struct node *one, const struct node *other);
 
-/* A queen reaches `needed` queens, itself included. */
-bool quorum_exists(const struct model *model, int needed);
+/* Returns true if the queen counts towards a majority while it runs: it is no learner, and was not removed or wiped. */
+bool summary_is_voter(const struct summary *summary, const struct node *node);
+
+/* A voter reaches a majority, itself included. */
+bool quorum_exists(const struct model *model, const struct summary *summary);
 
 /* A queen reaches a majority now, and none would after the action. */
 bool quorum_is_lost_by(const struct model *model, const struct action *action);

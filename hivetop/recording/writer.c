@@ -180,7 +180,8 @@ static void write_story(struct recording_writer *writer, const struct model *mod
     size_t count = 0;
     for (size_t i = 0; i < model->story.count; i++) {
         const struct hive_event *event = &model->story.items[i];
-        bool is_of_queen = event_is_in(event->kind, EVENTS_OF_ELECTIONS | EVENTS_OF_REPLICATION);
+        bool is_of_queen =
+            event_is_in(event->kind, EVENTS_OF_ELECTIONS | EVENTS_OF_REPLICATION | EVENTS_OF_VOTERS);
         if (is_of_queen && strcmp(event->node, node->name) == 0)
             events[count++] = *event;
     }

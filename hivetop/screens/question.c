@@ -146,7 +146,7 @@ static int count_left(const struct view *view)
     int left = view->summary.queens_up;
     for (size_t i = 0; i < view->model->queen_count && left > 0; i++) {
         const struct node *node = view->model->nodes[i];
-        bool is_voter = node->condition == CONDITION_UP && strcmp(node->health.standing, "learner") != 0;
+        bool is_voter = node->condition == CONDITION_UP && summary_is_voter(&view->summary, node);
         left -= is_voter && action_names_node(&view->ui->request.action, node->name);
     }
     return left;

@@ -109,34 +109,29 @@ static void put(const struct sheet *sheet, int column, int row, enum style style
 }
 
 /* Writes the note beside the names of the lanes, such as how many votes win or how many lanes are hidden. */
-static void write_note(const struct election_view *shown, int hidden, char *note, size_t bytes)
+static void format_note(const struct election_view *shown, int hidden, char *note, size_t bytes)
 {
-    const struct election *election = shown->election;
     if (hidden)
         snprintf(note, bytes, "and %d more", hidden);
     else if (shown->write->count)
-        snprintf(note, bytes, "a majority is %d of %d", shown->write->needed, shown->write->voters);
-    else if (election->lacks_votes)
-        snprintf(note, bytes, "roles as seen; votes are not reported");
+        write_note(shown->write, note, bytes);
     else
-        snprintf(note, bytes, "%d %s", election->needed, election->needed == 1 ? "vote wins" : "votes win");
+        election_note(shown->election, note, bytes);
     for (int i = 0; i < shown->lanes->row_count; i++)
         if (memchr(shown->lanes->rows[i].signs, LANES_SIGN_SILENT, LANES_MAX) && !strchr(note, '?'))
-            format_append(note, bytes, "; ? no answer");
+            format_append(note, bytes, "%s? no answer", note[0] ? "; " : "");
 }
 
 /* Draws the queens' names above their lanes, in the style of their states in the row `last`, and then the
  * note. */
 static void draw_names(const struct sheet *sheet, const struct view *view, const struct lanes_row *last)
 {
-    static const enum style styles[] = {[LANES_LINE_UP] = STYLE_HEADING,
-                                        [LANES_LINE_LEADER] = STYLE_LEADER,
-                                        [LANES_LINE_CUT_OFF] = STYLE_BAD,
-                                        [LANES_LINE_PAUSED] = STYLE_PAUSED,
-                                        [LANES_LINE_DOWN] = STYLE_BAD};
+    static const enum style styles[] = {[LANES_LINE_UP] = STYLE_HEADING,  [LANES_LINE_LEADER] = STYLE_LEADER,
+                                        [LANES_LINE_CUT_OFF] = STYLE_BAD, [LANES_LINE_PAUSED] = STYLE_PAUSED,
+                                        [LANES_LINE_DOWN] = STYLE_BAD,    [LANES_LINE_NO_VOTE] = STYLE_DIM};
     const struct lanes_layout *layout = &sheet->layout;
     const struct lanes *lanes = view->election.lanes;
-    int end = 0, hidden = lanes->count - lanes_size(layout->shown);
+    int end = 0, hidden = lanes->count - lanes_size(layout->shown) + lanes->unnamed;
     for (int lane = 0; lane < lanes->count; lane++) {
         if (!(layout->shown & LANES_BIT(lane)))
             continue;
@@ -153,7 +148,7 @@ static void draw_names(const struct sheet *sheet, const struct view *view, const
         end = column + cells_width(label);
     }
     char note[64];
-    write_note(&view->election, hidden, note, sizeof note);
+    format_note(&view->election, hidden, note, sizeof note);
     int column =
         end + lanes->has_client < layout->text_column ? layout->text_column : end + 1 + lanes->has_client;
     if (column + cells_width(note) <= sheet->area.columns)

@@ -1,6 +1,7 @@
 /* What happened, the newest first, and the results of the safety checks. */
 #include <inttypes.h>
 
+#include "client/story.h"
 #include "hive/clock.h"
 
 #include "model/format.h"
@@ -100,9 +101,10 @@ void view_events(const struct view *view, struct cells *cells, struct area area)
 #define SINCE_WIDTH 10 /* "1234.5 ms" */
 
 /* From the row on, which can be before or after the page. Returns the row after the last one. */
-static int draw_causes(const struct hive_story *story, const struct hive_event *event, struct cells *cells,
+static int draw_causes(const struct model *model, const struct hive_event *event, struct cells *cells,
                        struct area page, int row)
 {
+    const struct hive_story *story = &model->story;
     const struct hive_event *chain[HIVE_STORY_EVENTS];
     struct area line = {page.column + SINCE_WIDTH + 2, page.row, page.columns - SINCE_WIDTH - 2, page.rows};
     char text[EVENT_TEXT_BYTES + 64];
@@ -116,7 +118,7 @@ static int draw_causes(const struct hive_story *story, const struct hive_event *
             cells_put_right(cells, page.column + 1, page.row + row, SINCE_WIDTH, STYLE_DIM, since);
         row = view_paragraph(cells, line, row, "", 0, chain[i] == event ? STYLE_LEADER : STYLE_NORMAL, text);
     }
-    hive_story_conclude(story, event, text, sizeof text);
+    story_conclude(story, event, election_settled_us(model->unix_ms * 1000, model->slow), text, sizeof text);
     return text[0] ? view_paragraph(cells, page, row, "", SINCE_WIDTH + 1, STYLE_NORMAL, text) : row;
 }
 
@@ -138,8 +140,8 @@ void view_why(const struct view *view, const void *state, struct cells *cells)
         return;
     struct area page = {area.column, area.row + 3, area.columns - 1, area.rows - 5};
     /* First behind the page, only to count the rows. If there are too many, the last ones are drawn. */
-    int rows = draw_causes(story, event, cells, page, page.rows) - page.rows;
-    draw_causes(story, event, cells, page, rows > page.rows ? page.rows - rows : 0);
+    int rows = draw_causes(view->model, event, cells, page, page.rows) - page.rows;
+    draw_causes(view->model, event, cells, page, rows > page.rows ? page.rows - rows : 0);
 }
 
 /* ---- view evidence ---- */

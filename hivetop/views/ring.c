@@ -292,13 +292,13 @@ static void draw_partition(const struct canvas *canvas)
     for (int row = area.row - 1; row < area.row + area.rows; row++)
         if (row != middle)
             cells_draw(canvas->cells, column, row, STYLE_BAD, canvas->cells->unicode ? L'┃' : L'|');
-    for (int side = 0; side < 2; side++) {
+    for (int side = 0; side < 2 && ring->needed; side++) {
         char text[64];
         lanes_set nodes = side ? canvas->right : ~canvas->right;
         int reached = ring_count_connected(ring, nodes);
         bool has_majority = reached >= ring->needed;
         area = canvas->sides[side];
-        snprintf(text, sizeof text, "%d of %d: %s majority", reached, ring->count,
+        snprintf(text, sizeof text, "%d of %d: %s majority", reached, ring->voters,
                  has_majority ? "the" : "no");
         if (cells_width(text) > area.columns)
             snprintf(text, sizeof text, "%smajority", has_majority ? "" : "no ");

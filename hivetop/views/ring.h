@@ -42,8 +42,10 @@ struct ring_message {
 struct ring {
     struct ring_node nodes[LANES_MAX];
     int count;
-    /* The number of votes that make a majority. */
-    int needed;
+    /* The number of voters, and of the votes that make a majority. Both are 0 if they are unknown. */
+    int voters, needed;
+    /* The nodes that do not count towards a majority, such as learners. */
+    lanes_set without_vote;
     /* The text of the write that is shown, such as "x=1". It is the label of that write's messages. */
     const char *entry;
     struct ring_message messages[RING_MESSAGES];

@@ -56,8 +56,9 @@ static void show_holders(struct ring *ring, const struct write_diagram *write, c
 {
     ring->entry = write->text;
     for (int i = 0; i < ring->count; i++) {
-        ring->nodes[i].has_entry = step->holders & LANES_BIT(i) && !ring->nodes[i].is_down;
-        ring->nodes[i].has_commit = step->informed & LANES_BIT(i);
+        lanes_set lane = scene_lane(&write->lanes, ring->nodes[i].name);
+        ring->nodes[i].has_entry = step->holders & lane && !ring->nodes[i].is_down;
+        ring->nodes[i].has_commit = step->informed & lane;
     }
 }
 
@@ -72,7 +73,7 @@ static int count_running(const struct ring *ring, lanes_set nodes)
 {
     int count = 0;
     for (int i = 0; i < ring->count; i++)
-        count += nodes & LANES_BIT(i) && is_running(&ring->nodes[i]);
+        count += nodes & ~ring->without_vote & LANES_BIT(i) && is_running(&ring->nodes[i]);
     return count;
 }
 
@@ -128,12 +129,14 @@ int64_t ring_travel_ms(const struct model *model)
 
 /* Returns true if the message from queen `from` to queen `to` carries the entry of the write that is
  * shown. */
-static bool has_entry(const struct view *view, const struct hive_sent_message *message, int from, int to)
+static bool has_entry(const struct view *view, const struct hive_sent_message *message, const char *from,
+                      const char *to)
 {
     const struct write_diagram *write = view->election.write;
+    lanes_set sender = scene_lane(&write->lanes, from), receiver = scene_lane(&write->lanes, to);
     int64_t sent_us = message->time_us + (view->model->unix_ms - view->model->now_ms) * 1000;
     for (const struct write_step *step = write->steps; step < write->steps + write->count; step++)
-        if (step->kind == WRITE_SEND && step->senders == LANES_BIT(from) && step->actors & LANES_BIT(to) &&
+        if (step->kind == WRITE_SEND && step->senders == sender && step->actors & receiver &&
             llabs(step->time_us - sent_us) < SAME_MESSAGE_US)
             return message->kind == HIVE_MESSAGE_ENTRIES;
     return false;
@@ -160,7 +163,7 @@ static void add_motion(struct ring *ring, const struct view *view, int from)
             if (strcmp(model->nodes[to]->address, message->to) != 0)
                 continue;
             struct message_look look = looks[message->kind];
-            if (has_entry(view, message, from, to))
+            if (has_entry(view, message, node->name, ring->nodes[to].name))
                 look = (struct message_look){view->election.write->text, STYLE_WARNING};
             add_message(ring, from, to, is_lost ? 0.5 : part, is_lost ? &lost : &look);
         }
@@ -218,7 +221,13 @@ void ring_of_present(struct ring *ring, const struct view *view)
 {
     const struct model *model = view->model;
     ring->count = model->queen_count < LANES_MAX ? (int)model->queen_count : LANES_MAX;
+    ring->voters = view->summary.queens;
     ring->needed = view->summary.needed;
+    for (int i = 0; i < ring->count; i++) { /* messages are matched with the diagram by these names */
+        last_election_name(model, model->nodes[i], ring->nodes[i].name);
+        if (!summary_is_voter(&view->summary, model->nodes[i]))
+            ring->without_vote |= LANES_BIT(i);
+    }
     for (int i = 0; i < ring->count; i++) {
         const struct node *queen = model->nodes[i];
         struct ring_node *node = &ring->nodes[i];
@@ -320,6 +329,13 @@ static void add_followers(struct ring *ring, const struct view *view, uint64_t t
     }
 }
 
+static void set_members(struct ring *ring, struct members members, const struct lanes *lanes)
+{
+    ring->voters = members.count;
+    ring->needed = members.voters ? members_needed(members) : 0;
+    ring->without_vote = lanes->without_vote;
+}
+
 static void add_arrows(struct ring *ring, lanes_set senders, lanes_set receivers, double part,
                        const struct message_look *look)
 {
@@ -344,7 +360,7 @@ void ring_of_step(struct ring *ring, const struct view *view)
     const struct election *election = shown->election;
     const struct election_step *last = &election->steps[shown->begun - 1];
     ring->count = election->lanes.count;
-    ring->needed = election->needed;
+    set_members(ring, election->members, &election->lanes);
     add_followers(ring, view, election->lacks_votes ? 0 : election->term_before);
     for (const struct election_step *step = election->steps; step <= last; step++)
         apply_step(ring, step, step < last || shown->progress >= 1);
@@ -366,8 +382,8 @@ void ring_of_write_step(struct ring *ring, const struct view *view)
     const struct election_view *shown = &view->election;
     const struct write_diagram *write = shown->write;
     const struct write_step *last = &write->steps[shown->begun - 1];
-    ring->count = write->queens;
-    ring->needed = write->needed;
+    ring->count = write->lanes.count - write->lanes.has_client;
+    set_members(ring, write->members, &write->lanes);
     add_followers(ring, view, 0);
     apply_scene(ring, &last->scene);
     bool is_under_way = last->senders && shown->progress < 1 && last > write->steps;

@@ -26,7 +26,7 @@ enum hive_event_kind {
     HIVE_EVENT_FOLLOWS,  /* accepts `peer` as the leader */
     HIVE_EVENT_DROPPED, /* the leader has replaced the entries `from` to `to`, the last of which has `term` */
 
-    /* ---- of the launcher; `node` is the one that it was done to ---- */
+    /* ---- of the launcher; `node` is the one that it was done to, and `peer` up to RUN its address ---- */
 
     HIVE_EVENT_KILLED,     /* SIGKILL was sent */
     HIVE_EVENT_TERMINATED, /* SIGTERM was sent */

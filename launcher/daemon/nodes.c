@@ -178,10 +178,18 @@ void nodes_remove(struct nodes *nodes, size_t at)
     struct hive_cluster_file *file = nodes->cluster_file;
     struct hive_cluster_file_node removed = file->nodes[at];
     struct hive_error error = {0};
-    for (size_t i = 0; i < file->node_count; i++)
-        if (links_heal(&nodes->links, file->nodes[i].name, removed.name))
+    bool had_faults = links_heal(&nodes->links, removed.name, NULL);
+    for (size_t i = 0; i < file->node_count; i++) {
+        if (links_heal(&nodes->links, file->nodes[i].name, removed.name)) {
             nodes_change_links(nodes, file->nodes[i].name);
-    links_heal(&nodes->links, removed.name, NULL);
+            had_faults = true;
+        }
+    }
+    if (had_faults) { /* a new node can get the same name, and must not be drawn as cut off */
+        struct hive_event event = {.kind = HIVE_EVENT_HEALED};
+        snprintf(event.node, sizeof event.node, "%s", removed.name);
+        nodes_add_event(nodes, &event);
+    }
     joining_finish(nodes->items[at]);
     hive_session_forget(&nodes->session, nodes->items[at]);
     hive_http_client_forget(nodes->client, &nodes->items[at]->faults);
@@ -227,10 +235,14 @@ void nodes_add_event(struct nodes *nodes, const struct hive_event *event)
     nodes->is_changed = true;
 }
 
-static void add_event(struct nodes *nodes, size_t i, enum hive_event_kind kind)
+/* Adds an event about the process of node `i`. Its address names the node in the events of queens, also after the
+ * node was removed. */
+static void add_event(struct nodes *nodes, size_t i, struct hive_event event)
 {
-    struct hive_event event = {.kind = kind};
-    snprintf(event.node, sizeof event.node, "%s", nodes->cluster_file->nodes[i].name);
+    const struct hive_cluster_file_node *node = &nodes->cluster_file->nodes[i];
+    snprintf(event.node, sizeof event.node, "%s", node->name);
+    snprintf(EVENT_ADDRESS(&event), HIVE_EVENT_NODES_BYTES, "%.*s", HIVE_EVENT_NODES_BYTES - 1,
+             node->address);
     nodes_add_event(nodes, &event);
 }
 
@@ -510,7 +522,7 @@ static void start_node(struct nodes *nodes, size_t i, struct hive_error *error)
     fault_sync_restart(&node->faults, nodes->client, links_concern(&nodes->links, file_node));
     if (!was_started)
         return;
-    add_event(nodes, i, HIVE_EVENT_RUN);
+    add_event(nodes, i, (struct hive_event){.kind = HIVE_EVENT_RUN});
     report_event(nodes->report, REPORT_PLAIN, file_node->name, "started on %s (pid %d)", file_node->address,
                  (int)file_node->process.pid);
 }
@@ -564,8 +576,7 @@ static int signal_node(struct nodes *nodes, size_t i, enum plan_action action, i
         return result;
     struct hive_event event = {.kind = signals[action].event,
                                .time_us = before_us - hive_clock_monotonic_us()};
-    snprintf(event.node, sizeof event.node, "%s", node->name);
-    nodes_add_event(nodes, &event);
+    add_event(nodes, i, event);
     if (action == PLAN_KILL && plan->was_terminated && !plan->is_forced)
         report_event(nodes->report, REPORT_BAD, node->name, "did not end within %d s: killing it (pid %d)",
                      (int)((plan->extension_ms + NODES_GRACE_MS) / 1000), (int)node->process.pid);
@@ -686,9 +697,8 @@ static void take_end(struct nodes *nodes, size_t i, int status)
         report_event(nodes->report, REPORT_PLAIN, file_node->name, "stopped (pid %d, %s)", pid, how);
     } else {
         struct hive_event event = {.kind = HIVE_EVENT_DIED, .time_us = -NOTICE_US, .to = was_starting};
-        snprintf(event.node, sizeof event.node, "%s", file_node->name);
         snprintf(event.reason, sizeof event.reason, "%s", how);
-        nodes_add_event(nodes, &event);
+        add_event(nodes, i, event);
         report_event(nodes->report, REPORT_BAD, file_node->name, "died (pid %d, %s); the end of %s:", pid,
                      how, file_node->log_path);
         log_tail_report(file_node->log_path, node->log_offset, nodes->report);
@@ -707,7 +717,7 @@ static void take_pause(struct nodes *nodes, size_t i)
     if (is_foreign)
         plan->wanted = RUN_PAUSED;
     set_state(nodes, i, HIVE_NODE_PAUSED);
-    add_event(nodes, i, HIVE_EVENT_PAUSED);
+    add_event(nodes, i, (struct hive_event){.kind = HIVE_EVENT_PAUSED});
     nodes->items[i]->readiness = READINESS_OFF;
     report_event(nodes->report, REPORT_WAIT, file_node->name, "paused%s (pid %d)",
                  is_foreign ? " by another program" : "", (int)file_node->process.pid);
@@ -724,7 +734,7 @@ static void take_resume(struct nodes *nodes, size_t i)
     if (plan->wanted == RUN_PAUSED)
         plan->wanted = RUN_RUNNING;
     set_state(nodes, i, HIVE_NODE_RUNNING);
-    add_event(nodes, i, HIVE_EVENT_RESUMED);
+    add_event(nodes, i, (struct hive_event){.kind = HIVE_EVENT_RESUMED});
     node->is_announced = true;
     start_polling(node);
     if (!plan->was_terminated)

@@ -13,6 +13,8 @@
 #include "base/json.h"
 #include "base/parse.h"
 #include "base/user_locale.h"
+#include "client/replication_events.h"
+#include "client/story.h"
 #include "control/cluster_status.h"
 #include "control/experiment.h"
 #include "diagram/election.h"
@@ -43,27 +45,18 @@ struct why {
 
 /* ---- gathering ---- */
 
-static void use_name(const struct hive_cluster_file *cluster_file, char address[HIVE_EVENT_NODES_BYTES])
-{
-    const char *name = hive_cluster_file_name_of(cluster_file, address);
-    if (name != address)
-        snprintf(address, HIVE_EVENT_NODES_BYTES, "%s", name);
-}
-
 static void take_answer(struct hive_http_response *response, void *context)
 {
     struct why *why = context;
     struct hive_event_list list;
     if (response->status != 200)
         return; /* such as a queen that is paused */
-    if (hive_event_list_parse(response->body.data, response->body.size, &list, NULL) == 0) {
+    if (event_list_parse_all(response->body.data, response->body.size, &list, NULL) == 0) {
         why->has_answer = true;
         int64_t offset_us = hive_event_offset_us(list.clock, list.now_us, response->round_trip_us);
         for (size_t i = 0; i < list.count; i++) {
             list.items[i].time_us += offset_us;
-            use_name(&why->verb->cluster_file, list.items[i].node);
-            use_name(&why->verb->cluster_file, list.items[i].peer);
-            hive_story_add(&why->story, &list.items[i]);
+            story_add_of_queen(&why->story, &why->verb->cluster_file, &list.items[i]);
         }
     }
     hive_event_list_finish(&list);
@@ -248,7 +241,8 @@ int why_run(struct verb *verb)
     } else if (!print_diagram(&why, event) || !verb->is_brief) {
         char conclusion[256];
         print_chain(&why, chain, count);
-        hive_story_conclude(&why.story, event, conclusion, sizeof conclusion);
+        int64_t settled_us = election_settled_us(hive_clock_monotonic_us(), verb->cluster_file.slow);
+        story_conclude(&why.story, event, settled_us, conclusion, sizeof conclusion);
         if (*conclusion)
             printf("             %s\n", conclusion);
     }
@@ -260,12 +254,14 @@ int events_run(struct verb *verb)
     struct why why = {.verb = verb};
     gather_until_decided(&why);
     const struct hive_event *events[HIVE_STORY_EVENTS];
+    size_t count = 0;
     for (size_t i = 0; i < why.story.count; i++)
-        events[i] = &why.story.items[i];
+        if (why.story.items[i].kind != HIVE_EVENT_VOTERS)
+            events[count++] = &why.story.items[i];
     if (verb->is_json)
-        print_json(&why, events, why.story.count);
+        print_json(&why, events, count);
     else
-        print_times(&why, events, why.story.count);
+        print_times(&why, events, count);
     return finish(&why, HIVE_EXIT_OK);
 }
 
@@ -337,7 +333,8 @@ static int64_t print_new(const struct why *why, int64_t from_us, int64_t until_u
         const struct hive_event *event = &why->story.items[i];
         char text[512];
         bool is_detail = event->kind == HIVE_EVENT_WOULD_VOTE || event->kind == HIVE_EVENT_REFUSED ||
-                         event->kind == HIVE_EVENT_FOLLOWS || event->kind == HIVE_EVENT_FOLLOWER;
+                         event->kind == HIVE_EVENT_FOLLOWS || event->kind == HIVE_EVENT_FOLLOWER ||
+                         event->kind == HIVE_EVENT_VOTERS;
         if (event->time_us < from_us || event->time_us >= until_us || is_detail)
             continue;
         hive_story_describe(&why->story, event, text, sizeof text);

@@ -125,7 +125,7 @@ static void arrive(struct world *world, unsigned number, uint64_t unused, void *
 static void schedule_arrival(struct world *world, struct packet *packet)
 {
     struct sim_event event = {
-        .at_us = world->now_us + network_delay_us(world),
+        .at_us = world->now_us + network_delay_us(world) + world->slow_motion_us,
         .run = arrive,
         .argument = packet,
         .node = packet->to,

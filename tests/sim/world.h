@@ -172,6 +172,8 @@ struct world {
     /* Current values: faults can raise those of the settings. */
     unsigned drop_per_mille;
     int64_t delay_max_us;
+    /* In slow motion, each message between queens takes this much longer. */
+    int64_t slow_motion_us;
 
     struct identity {
         raft_id id;

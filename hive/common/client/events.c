@@ -56,6 +56,7 @@ static const char *const all_names[] = {
     [HIVE_EVENT_WRITE_DONE]       = "write-done",
     [HIVE_EVENT_WRITE_REFUSED]    = "write-refused",
     [HIVE_EVENT_WRITE_UNKNOWN]    = "write-unknown",
+    [HIVE_EVENT_VOTERS]           = "voters",
     [EVENT_ALL_KINDS]             = NULL,
 };
 

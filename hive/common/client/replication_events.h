@@ -29,7 +29,12 @@
 #define HIVE_EVENT_WRITE_REFUSED    LATER_KIND(10) /* has a status */
 #define HIVE_EVENT_WRITE_UNKNOWN    LATER_KIND(11) /* has a status */
 
-#define EVENT_ALL_KINDS (HIVE_EVENT_KINDS + 12)
+/* A queen lists its voters right after a pre-vote, a candidacy, or its own append of the followed write, and
+ * again if its members change before that write is committed. `peer` has their addresses, with commas between
+ * them; a long list takes several events. The list for a write has the index of its entry. Queens before release 1.6.0 report only the number. */
+#define HIVE_EVENT_VOTERS LATER_KIND(12)
+
+#define EVENT_ALL_KINDS (HIVE_EVENT_KINDS + 13)
 
 /* The installed struct hive_event has only `from` and `to` for the numbers of these events. The following
  * macros name the member that holds each number, also in a queen's struct trace_event. */
@@ -38,6 +43,11 @@
 #define EVENT_VALUE(event)       ((event)->from) /* the number that the followed write puts into its key */
 #define EVENT_ENTRY_INDEX(event) ((event)->to)
 #define EVENT_HTTP_STATUS(event) ((event)->to) /* 0 if there was no answer */
+
+/* Of a pre-vote or a candidacy: 1 if `peer`, the last leader, was removed from the cluster. */
+#define EVENT_LEADER_IS_REMOVED(event) ((event)->to)
+/* Of an event in EVENTS_OF_PROCESSES: the address of the node. Launchers before release 1.6.0 leave it empty. */
+#define EVENT_ADDRESS(event) ((event)->peer)
 
 /* Is true if the client's event reports an answer of the queen, which has a status or an index. */
 #define EVENT_HAS_ANSWER(event) ((event)->to != 0)
@@ -57,6 +67,7 @@ _Static_assert(EVENT_ALL_KINDS <= 64, "a group of kinds has 64 bits");
 #define EVENTS_OF_WRITER      KIND_RANGE(HIVE_EVENT_WRITE_SENT, HIVE_EVENT_WRITE_UNKNOWN)
 #define EVENTS_OF_WRITE       (EVENTS_OF_ENTRY | EVENTS_OF_WRITER)
 #define EVENTS_OF_REPLICATION (EVENTS_OF_CATCHING_UP | EVENTS_OF_WRITE)
+#define EVENTS_OF_VOTERS      KIND_RANGE(HIVE_EVENT_VOTERS, HIVE_EVENT_VOTERS)
 
 /* Returns true if `kind` belongs to `group`, which is one of the groups EVENTS_OF_… or a union of them. */
 static inline bool event_is_in(enum hive_event_kind kind, uint64_t group)

@@ -118,9 +118,17 @@ static bool has_found_leader(const struct hive_event *event)
            (event->kind == HIVE_EVENT_FOLLOWER && hive_reason_of(event) == HIVE_REASON_LEADER_FOUND);
 }
 
+bool story_follows_removal(const struct hive_event *event)
+{
+    return event->kind == HIVE_EVENT_CANDIDATE && hive_reason_of(event) == HIVE_REASON_TRANSFER &&
+           EVENT_LEADER_IS_REMOVED(event);
+}
+
 /* Returns true if the event results from the loss of a leader or a majority, so a fault may be its cause. */
 static bool needs_loss(const struct hive_event *event)
 {
+    if (story_follows_removal(event))
+        return false; /* the leader's process is stopped because of its removal, too */
     return ((event->kind == HIVE_EVENT_PRE_VOTE || event->kind == HIVE_EVENT_CANDIDATE) && event->peer[0]) ||
            has_lost_majority(event);
 }
@@ -227,6 +235,14 @@ void hive_story_conclude(const struct hive_story *story, const struct hive_event
     if (votes <= event->voters / 2)
         snprintf(text, bytes, "%s would get %d of %d needed votes: it does not become a candidate",
                  event->node, votes, event->voters / 2 + 1);
+}
+
+void story_conclude(const struct hive_story *story, const struct hive_event *event, int64_t settled_us,
+                    char *text, size_t bytes)
+{
+    text[0] = '\0';
+    if (event->time_us <= settled_us)
+        hive_story_conclude(story, event, text, bytes);
 }
 
 const struct hive_event *hive_story_election(const struct hive_story *story, uint64_t term)

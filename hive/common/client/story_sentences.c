@@ -41,8 +41,9 @@ static void describe_pre_vote(const struct hive_event *event, char *text, size_t
                  event->peer);
     else
         snprintf(why, sizeof why, "%s", event->reason);
-    snprintf(text, bytes, "%s starts a pre-vote for term %llu%s%s", event->node,
-             (unsigned long long)event->term, why[0] ? ": " : "", why);
+    snprintf(text, bytes, "%s starts a pre-vote for term %llu%s%s%s", event->node,
+             (unsigned long long)event->term, why[0] ? ": " : "", why,
+             EVENT_LEADER_IS_REMOVED(event) ? " after its removal" : "");
 }
 
 static void describe_follower(const struct hive_story *story, const struct hive_event *event, char *text,
@@ -97,7 +98,7 @@ static void describe_links(const struct hive_event *event, const char *done, cha
 void hive_story_describe(const struct hive_story *story, const struct hive_event *event, char *text,
                          size_t bytes)
 {
-    /* Queens do not keep the addresses of former members; a wiped one is a new member. */
+    /* Queens before release 1.6.0 do not keep the addresses of former members; a wiped one is a new member. */
     const char *node = event->node[0] ? event->node : "a removed or wiped queen";
     const char *peer = event->peer[0] ? event->peer : "a removed or wiped queen";
     unsigned long long term = event->term, from = event->from, to = event->to;
@@ -111,11 +112,12 @@ void hive_story_describe(const struct hive_story *story, const struct hive_event
         describe_pre_vote(event, text, bytes);
         break;
     case HIVE_EVENT_CANDIDATE:
-        snprintf(text, bytes, "%s is a candidate in term %llu, and votes for itself%s%s", node, term,
+        snprintf(text, bytes, "%s is a candidate in term %llu, and votes for itself%s%s%s", node, term,
                  is_handed_over   ? ": the leadership is handed over by "
                  : event->peer[0] ? ": no heartbeat from its leader "
                                   : "",
-                 is_handed_over ? peer : event->peer);
+                 is_handed_over ? peer : event->peer,
+                 story_follows_removal(event) ? ", which was removed" : "");
         break;
     case HIVE_EVENT_WOULD_VOTE:
         snprintf(text, bytes, "%s would vote for %s in term %llu", node, peer, term);
@@ -214,7 +216,7 @@ void hive_story_describe(const struct hive_story *story, const struct hive_event
         snprintf(text, bytes, "%s did not acknowledge x=%" PRIu64 ": outcome unknown", node,
                  EVENT_VALUE(event));
         break;
-    default: /* the other steps of a write are only drawn */
+    default: /* the other steps of a write and the lists of voters are only drawn */
         break;
     }
 }

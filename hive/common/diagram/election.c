@@ -14,6 +14,7 @@
 struct search {
     struct election *election;
     const struct hive_story *story;
+    struct members_source members;
     const struct hive_event *outcome;
     /* The election lies between these events. `end` is the first fault after a win. */
     const struct hive_event *begin, *end;
@@ -36,12 +37,12 @@ int64_t election_settled_us(int64_t now_us, int slow)
 bool election_is_answer(const struct election_step *step)
 {
     return step->kind == ELECTION_WOULD_VOTE || step->kind == ELECTION_WOULD_REFUSE ||
-           step->kind == ELECTION_VOTE || step->kind == ELECTION_REFUSAL;
+           step->kind == ELECTION_VOTE || step->kind == ELECTION_REFUSAL || step->kind == ELECTION_LOST_VOTES;
 }
 
 lanes_set election_cut_off(const struct election *election, const struct lanes_scene *scene)
 {
-    return scene_cut_off(scene, election->lanes.count, election->needed);
+    return scene_cut_off(scene, election->members);
 }
 
 /* ---- where it begins and ends ---- */
@@ -79,11 +80,23 @@ static const struct hive_event *loss_of_predecessor(const struct search *search,
     return loss;
 }
 
-static void find_bounds(struct search *search)
+/* Returns the event in which the outcome's queen has last asked for votes in the election's term. If the outcome
+ * has no queen, any candidate counts. Without such an event, the outcome stands in. */
+static const struct hive_event *last_request(const struct search *search)
+{
+    const struct hive_event *outcome = search->outcome;
+    if (outcome->kind == HIVE_EVENT_PRE_VOTE || outcome->kind == HIVE_EVENT_CANDIDATE)
+        return outcome;
+    const char *queen = outcome->node[0] ? outcome->node : NULL;
+    const struct hive_event *request =
+        story_last_before(search->story, outcome, HIVE_EVENT_CANDIDATE, queen, outcome->term);
+    return request ? request : outcome;
+}
+
+static void find_predecessor(struct search *search)
 {
     struct election *election = search->election;
-    const struct hive_event *chain[HIVE_STORY_EVENTS], *event;
-    for (event = search->story->items; event < search->outcome; event++) {
+    for (const struct hive_event *event = search->story->items; event < search->outcome; event++) {
         bool has_leader = event->kind == HIVE_EVENT_LEADER || event->kind == HIVE_EVENT_FOLLOWS;
         if (has_leader && event->term < election->term && event->term >= election->term_before)
             election->term_before = event->term;
@@ -91,14 +104,21 @@ static void find_bounds(struct search *search)
     if (election->term_before)
         search->predecessor =
             story_last_before(search->story, search->outcome, HIVE_EVENT_LEADER, NULL, election->term_before);
+}
 
+static void find_bounds(struct search *search)
+{
+    struct election *election = search->election;
+    const struct hive_event *chain[HIVE_STORY_EVENTS];
     hive_story_why(search->story, search->outcome, chain, HIVE_STORY_EVENTS);
     search->begin = search->predecessor ? search->predecessor + 1 : search->story->items;
     while (search->begin < chain[0] && !is_of_candidacy(election, search->begin))
         search->begin++;
-    event = search->predecessor ? loss_of_predecessor(search, search->begin + 1) : NULL;
-    if (event)
-        search->begin = event;
+    if (search->predecessor && !story_follows_removal(search->begin)) {
+        const struct hive_event *loss = loss_of_predecessor(search, search->begin + 1);
+        if (loss)
+            search->begin = loss;
+    }
 
     bool is_over = election->is_won || search->outcome->kind == HIVE_EVENT_NOBODY_WON;
     search->end = search->outcome + 1;
@@ -135,30 +155,44 @@ static struct election_step *add_step(struct election *election, enum election_s
     return step;
 }
 
-/* Returns the lane of the queen `name`, or LANES_NONE for an empty name. A queen without a lane, such as one
- * that has left the cluster since, gets a new one. */
+/* Returns the lane of the queen `name`, or LANES_NONE for an empty name. A queen that takes part without being known as a voter
+ * gets a new one. */
 static int lane_of(struct election *election, const char *name)
 {
     return name[0] ? lanes_lane(&election->lanes, name) : LANES_NONE;
 }
 
-static void add_request(struct election *election, const struct hive_event *event)
+/* Returns the lane of the leader that has handed over to the candidate of `event`, or LANES_NONE. A queen of an
+ * older release does not name a former member, but only the leader of the term before can hand over. */
+static int lane_of_old_leader(const struct search *search, const struct hive_event *event)
 {
+    if (!event->peer[0] && search->predecessor && search->predecessor->term + 1 == event->term)
+        return lane_of(search->election, search->predecessor->node);
+    return lane_of(search->election, event->peer);
+}
+
+static void add_request(const struct search *search, const struct hive_event *event)
+{
+    struct election *election = search->election;
     enum election_step_kind kind =
         event->kind == HIVE_EVENT_PRE_VOTE ? ELECTION_PRE_VOTE : ELECTION_CANDIDATE;
     int lane = lane_of(election, event->node);
     if (lane == LANES_NONE || find_step(election, kind, event->term, lane))
         return;
-    if (event->voters)
-        election->needed = event->voters / 2 + 1;
-    lanes_set old_leader = scene_lane(&election->lanes, event->peer);
-    if (hive_reason_of(event) == HIVE_REASON_TRANSFER && old_leader)
-        add_step(election, ELECTION_HANDOVER, event, lane, old_leader)->reached = LANES_BIT(lane);
-    add_step(election, kind, event, lane, LANES_BIT(lane));
+    if (EVENT_LEADER_IS_REMOVED(event))
+        election->removed_leader = scene_lane(&election->lanes, event->peer);
+    if (event->kind == HIVE_EVENT_CANDIDATE && hive_reason_of(event) == HIVE_REASON_TRANSFER) {
+        int old_leader = lane_of_old_leader(search, event);
+        lanes_set actors = old_leader == LANES_NONE ? 0 : LANES_BIT(old_leader);
+        add_step(election, ELECTION_HANDOVER, event, lane, actors)->reached = actors ? LANES_BIT(lane) : 0;
+    }
+    struct members members = members_find(&search->members, event, &election->lanes);
+    add_step(election, kind, event, lane, LANES_BIT(lane))->members = members;
 }
 
-static void add_own_step(struct election *election, const struct hive_event *event)
+static void add_own_step(const struct search *search, const struct hive_event *event)
 {
+    struct election *election = search->election;
     bool steps_down = event->kind == HIVE_EVENT_FOLLOWER &&
                       hive_reason_of(event) == HIVE_REASON_MAJORITY_LOST && event->term < election->term;
     if ((event_is_in(event->kind, EVENTS_OF_FAULTS) || steps_down) && scene_victims(&election->lanes, event))
@@ -167,7 +201,7 @@ static void add_own_step(struct election *election, const struct hive_event *eve
     if (!has_own_term(election, event))
         return;
     if (event->kind == HIVE_EVENT_PRE_VOTE || event->kind == HIVE_EVENT_CANDIDATE)
-        add_request(election, event);
+        add_request(search, event);
     else if (event->kind == HIVE_EVENT_NOBODY_WON && !(election->is_won && event->term == election->term))
         add_step(election, ELECTION_NOBODY_WON, event, LANES_NONE, 0);
 }
@@ -185,7 +219,9 @@ static enum election_step_kind kind_of_answer(const struct election *election, c
 
 static enum election_step_kind request_for(enum election_step_kind answer)
 {
-    return answer == ELECTION_VOTE || answer == ELECTION_REFUSAL ? ELECTION_CANDIDATE : ELECTION_PRE_VOTE;
+    return answer == ELECTION_VOTE || answer == ELECTION_REFUSAL || answer == ELECTION_LOST_VOTES
+               ? ELECTION_CANDIDATE
+               : ELECTION_PRE_VOTE;
 }
 
 /* Adds the step for an answer to a pre-vote or a request for votes, and the step of the request if that is
@@ -212,6 +248,8 @@ static void add_answer(const struct search *search, const struct hive_event *eve
     if (!request && (request_for(kind) == ELECTION_CANDIDATE || proves_pre_vote)) {
         request = add_step(election, request_for(kind), event, candidate, LANES_BIT(candidate));
         request->is_inferred = true;
+        if (!search->members.has_changed)
+            request->members = election->members;
     }
     if (!request || (request_for(kind) == ELECTION_PRE_VOTE && event->time_us < request->time_us - SKEW_US))
         return; /* the answer belongs to an earlier attempt at this term */
@@ -220,6 +258,15 @@ static void add_answer(const struct search *search, const struct hive_event *eve
     answer->reached = LANES_BIT(candidate);
     if (answer->time_us < asked_us)
         answer->time_us = asked_us;
+}
+
+/* Returns true if the queen of the event `follows` was started again since the win. It may even be a new queen with
+ * the name of a removed one. */
+static bool has_started_since_win(const struct search *search, const struct hive_event *follows)
+{
+    const struct hive_event *start =
+        story_last_before(search->story, follows, HIVE_EVENT_STARTED, follows->node, 0);
+    return start && start > search->outcome;
 }
 
 static void add_win(const struct search *search)
@@ -231,8 +278,42 @@ static void add_win(const struct search *search)
     win->is_inferred = !search->outcome->number && !election->lacks_votes; /* known from its followers */
     for (const struct hive_event *event = search->story->items; event < story_end(search->story); event++)
         if (event->kind == HIVE_EVENT_FOLLOWS && event->term == election->term &&
-            scene_lane(&election->lanes, event->peer) == win->actors)
+            scene_lane(&election->lanes, event->peer) == win->actors && !has_started_since_win(search, event))
             win->reached |= scene_lane(&election->lanes, event->node);
+}
+
+/* Returns true if the vote was cast before the win. A vote that the winner has received was, whatever the clocks
+ * of two hosts say. */
+static bool is_before_win(const struct search *search, const struct election_step *vote)
+{
+    const struct election *election = search->election;
+    for (const struct hive_event *event = search->begin; event < search->outcome; event++)
+        if (event->kind == HIVE_EVENT_GOT_VOTE && event->term == vote->term &&
+            scene_lane(&election->lanes, event->peer) == vote->actors)
+            return true;
+    return vote->time_us <= search->outcome->time_us;
+}
+
+/* Adds a step for the votes that the winner must have had, but whose voters are unknown: their events were lost with
+ * their processes. The step's `votes` is their number, until count_answers makes it a running count. */
+static void add_lost_votes(const struct search *search)
+{
+    struct election *election = search->election;
+    const struct election_step *request =
+        find_step(election, ELECTION_CANDIDATE, election->term, election->favourite);
+    if (!request || election->lacks_votes)
+        return;
+    int missing = members_needed(request->members) - members_may_vote(request->members, request->candidate);
+    for (const struct election_step *step = election->steps; step < election->steps + election->count; step++)
+        if (step->kind == ELECTION_VOTE && step->term == election->term &&
+            step->candidate == election->favourite)
+            missing -= is_before_win(search, step);
+    if (missing <= 0)
+        return;
+    struct election_step *lost =
+        add_step(election, ELECTION_LOST_VOTES, search->outcome, election->favourite, 0);
+    lost->is_inferred = true;
+    lost->votes = missing;
 }
 
 /* Inserts a step that shows why the first candidate has begun: a timeout, or the end of its leader. Without a
@@ -283,6 +364,13 @@ static void set_scenes(const struct search *search)
         scene_apply(&election->lanes, event, &scene);
     }
     election->old_leader = scene.leaders;
+    for (int i = election->count; i-- > 0;) { /* a queen whose first step is its start is down until then */
+        const struct election_step *step = &election->steps[i];
+        if (step->kind == ELECTION_FAULT && step->event->kind == HIVE_EVENT_RUN)
+            scene.down |= step->actors;
+        else if (step->kind == ELECTION_FAULT && event_is_in(step->event->kind, EVENTS_OF_PROCESSES))
+            scene.down &= ~step->actors;
+    }
     for (int i = 0; i < election->count; i++) {
         struct election_step *step = &election->steps[i];
         if (step->kind == ELECTION_LEADER) /* queens out of reach have followed the winner only later */
@@ -309,7 +397,8 @@ static void set_scenes(const struct search *search)
 static int count_answers(const struct election *election, struct election_step *request)
 {
     lanes_set excluded = 0;
-    int votes = request->votes = !election->lacks_votes;
+    int votes = request->votes =
+        !election->lacks_votes && members_may_vote(request->members, request->candidate);
     for (struct election_step *step = request; step < election->steps + election->count; step++) {
         if (step->kind == ELECTION_FAULT || step->is_after_return)
             excluded |= scene_out_of_reach(&request->scene, request->candidate) | step->actors;
@@ -318,7 +407,10 @@ static int count_answers(const struct election *election, struct election_step *
             continue;
         request->reached |= step->actors & ~excluded;
         votes += step->kind == ELECTION_VOTE || step->kind == ELECTION_WOULD_VOTE;
+        if (step->kind == ELECTION_LOST_VOTES)
+            votes += step->votes;
         step->votes = votes;
+        step->members = request->members;
     }
     return votes;
 }
@@ -335,8 +427,11 @@ static void count_votes(struct election *election)
             continue;
         struct election_step *failure = find_step(election, ELECTION_NOBODY_WON, step->term, LANES_NONE);
         if (failure) {
+            bool agrees =
+                !failure->actors || members_needed(failure->members) == members_needed(step->members);
+            failure->members = agrees ? step->members : (struct members){0};
             failure->actors |= step->actors;
-            failure->is_too_late |= votes >= election->needed;
+            failure->is_too_late |= step->members.count && votes >= members_needed(step->members);
         }
         if (step->term > last_term) {
             last_term = step->term;
@@ -356,17 +451,18 @@ static void conclude(struct election *election, int64_t settled_us)
         if (step->term == election->term && step->votes > best) {
             best = step->votes;
             election->favourite = step->candidate;
+            election->members = step->members;
         }
     }
     election->has_failed = find_step(election, ELECTION_NOBODY_WON, election->term, LANES_NONE) != NULL;
-    if (election->has_failed || !best || best >= election->needed || last.time_us > settled_us)
+    if (election->has_failed || !best || best >= members_needed(election->members) ||
+        last.time_us > settled_us)
         return;
     election->has_failed = true;
     for (int i = 0; i < election->count; i++) {
         struct election_step *step = &election->steps[i];
         if (step->kind == ELECTION_PRE_VOTE && step->term == election->term)
-            step->silent =
-                scene_lanes(&election->lanes, "") & ~(step->actors | step->reached | step->scene.down);
+            step->silent = step->members.voters & ~(step->actors | step->reached | step->scene.down);
     }
     struct election_step *verdict =
         add_step(election, ELECTION_NO_MAJORITY, last.event, election->favourite, 0);
@@ -374,30 +470,59 @@ static void conclude(struct election *election, int64_t settled_us)
     verdict->term = election->term;
     verdict->is_inferred = true;
     verdict->votes = best;
+    verdict->members = election->members;
     verdict->scene = last.scene;
+}
+
+/* Adds the steps in no particular order, and a lane for each queen that takes part. */
+static void add_steps(struct search *search)
+{
+    struct election *election = search->election;
+    const struct hive_story *story = search->story;
+    election->members = members_find(&search->members, last_request(search), &election->lanes);
+    election->favourite = lane_of(election, search->outcome->node);
+    election->is_won = search->outcome->kind == HIVE_EVENT_LEADER && election->favourite != LANES_NONE;
+    if (search->predecessor)
+        lane_of(election, search->predecessor->node);
+    find_bounds(search);
+    for (const struct hive_event *event = search->begin; event < search->end; event++)
+        add_own_step(search, event);
+    add_trigger(election);
+    for (const struct hive_event *event = story->items; event < search->end; event++)
+        if (event_is_in(event->kind, EVENTS_OF_VOTES) && has_own_term(election, event))
+            add_answer(search, event);
+    if (!election->is_won)
+        return;
+    for (const struct hive_event *event = search->end; event < story_end(story); event++)
+        if (event->kind == HIVE_EVENT_VOTED && event->term == election->term)
+            add_answer(search, event);
+    add_lost_votes(search);
+    add_win(search);
 }
 
 void election_find(struct election *election, const struct hive_story *story,
                    const struct hive_event *outcome, int64_t settled_us)
 {
     assert(!election->steps && outcome >= story->items && outcome < story_end(story));
+    /* A candidacy after a handover has no pre-vote, so the last pre-vote can belong to a much earlier attempt. */
+    const struct hive_event *candidacy =
+        story_last_before(story, story_end(story), HIVE_EVENT_CANDIDATE, NULL, outcome->term);
+    if (outcome->kind == HIVE_EVENT_PRE_VOTE && candidacy && candidacy > outcome)
+        outcome = candidacy;
     struct search search = {.election = election, .story = story, .outcome = outcome};
     election->term = outcome->term;
-    election->needed = election->lanes.count / 2 + 1;
-    election->favourite = lane_of(election, outcome->node);
-    election->is_won = outcome->kind == HIVE_EVENT_LEADER && election->favourite != LANES_NONE;
-    find_bounds(&search);
-    for (const struct hive_event *event = search.begin; event < search.end; event++)
-        add_own_step(election, event);
-    add_trigger(election);
-    for (const struct hive_event *event = story->items; event < search.end; event++)
-        if (event_is_in(event->kind, EVENTS_OF_VOTES) && has_own_term(election, event))
-            add_answer(&search, event);
-    for (const struct hive_event *event = search.end; election->is_won && event < story_end(story); event++)
-        if (event->kind == HIVE_EVENT_VOTED && event->term == election->term)
-            add_answer(&search, event);
-    if (election->is_won)
-        add_win(&search);
+    if (outcome->kind == HIVE_EVENT_LEADER && !outcome->node[0])
+        return; /* the winner is a former member, which queens of older releases do not name */
+    members_source_init(&search.members, story, &election->lanes);
+    find_predecessor(&search);
+    /* The steps show who takes part, but they refer to lanes, and faults are steps only for queens with a lane. So the
+     * search is repeated until it finds no new queen. */
+    for (int lanes = -1; lanes < election->lanes.count;) {
+        lanes = election->lanes.count;
+        lanes_sort(&election->lanes);
+        election->count = 0;
+        add_steps(&search);
+    }
     if (!election->count)
         return;
     sort_steps(election);
@@ -405,10 +530,15 @@ void election_find(struct election *election, const struct hive_story *story,
     count_votes(election);
     election->begin_us = election->steps[0].time_us;
     /* Any other first step depends on which events were lost with a process. */
-    bool begins_with_loss =
-        election->steps[0].kind == ELECTION_HANDOVER ||
-        (election->steps[0].kind == ELECTION_FAULT && election->steps[0].actors & election->old_leader);
+    const struct election_step *first = election->steps;
+    bool begins_with_loss = first->kind == ELECTION_FAULT && first->actors & election->old_leader;
+    if (first->kind == ELECTION_HANDOVER && first->actors) {
+        /* The stop of a former member may be missing, if only its address is known. */
+        const char *old_leader = election->lanes.names[lanes_first(first->actors)];
+        begins_with_loss = election->removed_leader || scene_lane(&search.members.present, old_leader);
+    }
     election->has_duration = election->is_won && outcome->number && begins_with_loss;
     if (!election->is_won)
         conclude(election, settled_us);
+    members_mark_lanes(election->members, &election->lanes);
 }

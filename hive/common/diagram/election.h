@@ -17,6 +17,7 @@ enum election_step_kind {
     ELECTION_CANDIDATE,
     ELECTION_VOTE,
     ELECTION_REFUSAL,
+    ELECTION_LOST_VOTES, /* the win needed votes whose voters are unknown */
     ELECTION_NOBODY_WON,
     ELECTION_LEADER,
     ELECTION_NO_MAJORITY,
@@ -36,6 +37,8 @@ struct election_step {
     int candidate;
     /* The candidate's votes after the step, including its own, or 0 if nothing is counted. */
     int votes;
+    /* The members that the candidate counts on. Candidates can disagree while the members change. */
+    struct members members;
     /* Of ELECTION_NOBODY_WON: a majority has voted, but their candidate gave up before it knew. */
     bool is_too_late;
     /* Of ELECTION_VOTE: the voter was out of reach until after the win. */
@@ -46,7 +49,8 @@ struct election_step {
     struct lanes_scene scene;
 };
 
-/* Starts zeroed. The caller adds a lane for each queen, in the order in which they are drawn. */
+/* Starts zeroed. The caller adds a lane for each queen that the cluster has now. election_find replaces these lanes
+ * by those of the election's time. */
 struct election {
     struct lanes lanes;
     /* The caller sets this if the story has roles, but no messages. */
@@ -59,13 +63,15 @@ struct election {
     int favourite;
     /* The leader of `term_before`, if it is known, and has led until the first step. */
     lanes_set old_leader;
+    /* The old leader, if a queen has reported its removal from the cluster. */
+    lanes_set removed_leader;
     bool is_won, has_failed;
     /* The first step is the loss of the old leader or its handover, and the winner has reported its win. */
     bool has_duration;
     /* The number of terms with a candidate. */
     int rounds;
-    /* The number of votes that make a majority. */
-    int needed;
+    /* The members that the favourite counts on. */
+    struct members members;
     /* The times of the first step and of the win. */
     int64_t begin_us, won_us;
 };
@@ -93,6 +99,9 @@ void election_draw(struct election *election);
 
 /* Writes the end of the diagram's title to `text`, such as "of term 3: q1 won in 8.9 ms". */
 void election_title(const struct election *election, char *text, size_t bytes);
+
+/* Writes how many votes win to `text`, such as "2 votes win". The text is empty if that is unknown. */
+void election_note(const struct election *election, char *text, size_t bytes);
 
 /* Returns the queens that cannot reach a majority in this scene because of cut links. */
 lanes_set election_cut_off(const struct election *election, const struct lanes_scene *scene);

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "client/story.h"
 #include "diagram/election.h"
 
 /* clang-format off */
@@ -20,6 +21,7 @@ static const struct scene_wording step_wordings[] = {
                                "{queen} [is a candidate|are candidates]"},
     [ELECTION_VOTE]         = {LANES_SIGN_YES, LANES_GOOD, "{queen} vote[s|] for {candidate}", "{queen} vote[s|] for {candidate}"},
     [ELECTION_REFUSAL]      = {LANES_SIGN_NO, LANES_BAD, "{queen} refuse[s|] {candidate}: {reason}", "no: {reason}"},
+    [ELECTION_LOST_VOTES]   = {LANES_SIGN_NONE, LANES_GOOD, "{candidate} gets the rest from unknown voters", "votes of unknown voters"},
     [ELECTION_NOBODY_WON]   = {LANES_SIGN_NONE, LANES_BAD,
                                "[no winner|split vote] in term {term}: nobody got {needed} votes",
                                "[lost|split]: none got {needed}"},
@@ -30,6 +32,14 @@ static const struct scene_wording step_wordings[] = {
 
 static const struct scene_wording connection_closed =
     {LANES_SIGN_DOT, LANES_ASKING, "{queen} sees the leader's connection close", "connection closes"};
+static const struct scene_wording handover_of_removed =
+    {LANES_SIGN_LEADER, LANES_LEADING, "{queen} was removed, and hands over to {candidate}", "{queen} removed, hands over"};
+static const struct scene_wording stop_of_removed =
+    {LANES_SIGN_DOWN, LANES_BAD, "{queen}{role} was removed, and stops", "{queen} removed, stops"};
+static const struct scene_wording handover_of_unknown =
+    {LANES_SIGN_NONE, LANES_LEADING, "the old leader hands over to {candidate}", "handover to {candidate}"};
+static const struct scene_wording no_majority_of_unknown_size =
+    {LANES_SIGN_NONE, LANES_BAD, "no winner in term {term}", "no winner"};
 static const struct scene_wording too_late =
     {LANES_SIGN_NONE, LANES_BAD, "no winner in term {term}: votes came too late", "votes came too late"};
 static const struct scene_wording late_vote =
@@ -46,6 +56,7 @@ static const char *const refusals[HIVE_REASONS] = {
     [HIVE_REASON_OLDER_LOG]     = "outdated log",
     [HIVE_REASON_OLD_TERM]      = "outdated term",
     [HIVE_REASON_HAS_LEADER]    = "leader seems up",
+    [HIVE_REASON_REMOVED]       = "no longer a member",
 };
 /* clang-format on */
 
@@ -57,6 +68,15 @@ static bool is_outdated(const struct election *election, const struct election_s
         if (step->kind == ELECTION_CANDIDATE && step->term > vote->term)
             return true;
     return false;
+}
+
+/* Returns true if the step stops the old leader, whose removal a queen reports in its first request. Such a
+ * leader can end before its handover has arrived. */
+static bool is_stop_of_removed(const struct election *election, const struct election_step *step)
+{
+    if (step != election->steps || step->event->kind != HIVE_EVENT_TERMINATED)
+        return false;
+    return election->removed_leader && step->actors == election->removed_leader;
 }
 
 static const struct scene_wording *wording_of(const struct election *election,
@@ -73,8 +93,16 @@ static const struct scene_wording *wording_of(const struct election *election,
         return &late_vote;
     if (step->is_too_late)
         return &too_late;
+    if (step->kind == ELECTION_NOBODY_WON && !step->members.count)
+        return &no_majority_of_unknown_size;
+    if (step->kind == ELECTION_HANDOVER && !step->actors)
+        return &handover_of_unknown;
+    if (step->kind == ELECTION_HANDOVER && story_follows_removal(step->event))
+        return &handover_of_removed;
     if (step->kind == ELECTION_TRIGGER && hive_reason_of(step->event) == HIVE_REASON_LEADER_ENDED)
         return &connection_closed;
+    if (is_stop_of_removed(election, step))
+        return &stop_of_removed;
     if (step->kind == ELECTION_FAULT)
         return scene_fault_wording(step->event, step->actors, election_cut_off(election, &step->scene));
     return &step_wordings[step->kind];
@@ -88,7 +116,7 @@ static void draw_step(struct election *election, const struct election_step *ste
         {"{role}", .text = is_leaders_loss ? ", the leader," : ""},
         {"{candidate}", .text = step->candidate == LANES_NONE ? "" : election->lanes.names[step->candidate]},
         {"{term}", .number = step->term},
-        {"{needed}", .number = (uint64_t)election->needed},
+        {"{needed}", .number = (uint64_t)members_needed(step->members)},
         {"{votes}", .number = (uint64_t)step->votes},
         {"{reason}", .text = refusal ? refusal : step->event->reason},
         {0},
@@ -97,12 +125,12 @@ static void draw_step(struct election *election, const struct election_step *ste
     struct lanes_row *row =
         scene_add_row(&election->lanes, time_us, wording_of(election, step), step->actors, fields);
     scene_draw_arrows(row, step->actors, step->reached, step->silent);
-    scene_draw_lines(row, &step->scene, election_cut_off(election, &step->scene));
+    scene_draw_lines(&election->lanes, row, &step->scene, election_cut_off(election, &step->scene));
     row->is_answer = election_is_answer(step);
     /* A pre-vote that succeeds counts no real votes. */
     bool is_counted = step->kind >= ELECTION_CANDIDATE || !election->is_won;
     row->votes = step->votes;
-    row->needed = step->votes && is_counted ? election->needed : 0;
+    row->needed = step->votes && is_counted ? members_needed(step->members) : 0;
 }
 
 void election_draw(struct election *election)
@@ -110,6 +138,19 @@ void election_draw(struct election *election)
     assert(election->lanes.row_count == 0);
     for (int i = 0; i < election->count; i++)
         draw_step(election, &election->steps[i]);
+}
+
+void election_note(const struct election *election, char *text, size_t bytes)
+{
+    int needed = members_needed(election->members);
+    if (election->lacks_votes)
+        snprintf(text, bytes, "roles as seen; votes are not reported");
+    else if (!needed)
+        text[0] = '\0';
+    else if (election->lanes.count != election->members.count)
+        snprintf(text, bytes, "a majority is %d of %d voters", needed, election->members.count);
+    else
+        snprintf(text, bytes, "%d %s", needed, needed == 1 ? "vote wins" : "votes win");
 }
 
 void election_title(const struct election *election, char *text, size_t bytes)

@@ -44,6 +44,7 @@ static const struct shape lines[] = {
     [LANES_LINE_CUT_OFF] = {":", "╎", LANES_BAD},
     [LANES_LINE_PAUSED]  = {":", "┊", LANES_ASLEEP},
     [LANES_LINE_DOWN]    = {" ", " ", LANES_PLAIN},
+    [LANES_LINE_NO_VOTE] = {".", "·", LANES_FAINT},
 };
 
 static const struct shape shaft      = {"-", "─", LANES_PLAIN},
@@ -75,6 +76,17 @@ int lanes_lane(struct lanes *lanes, const char *name)
         return LANES_NONE;
     snprintf(lanes->names[lanes->count], HIVE_NAME_BYTES, "%.*s", HIVE_NAME_BYTES - 1, name);
     return lanes->count++;
+}
+
+static int compare_names(const void *one, const void *other)
+{
+    return strverscmp(one, other);
+}
+
+void lanes_sort(struct lanes *lanes)
+{
+    assert(!lanes->row_count && !lanes->has_client);
+    qsort(lanes->names, (size_t)lanes->count, sizeof *lanes->names, compare_names);
 }
 
 struct lanes_row *lanes_add(struct lanes *lanes, int64_t time_us, enum lanes_tone tone, const char *format,
@@ -277,7 +289,7 @@ static void print_row(const struct lanes_row *row, const struct lanes_layout *la
 void lanes_print(const struct lanes *lanes, int columns, bool unicode, struct hive_buffer *out)
 {
     struct lanes_layout layout = lanes_fit(lanes, columns);
-    int blanks = layout.lanes_column, hidden = lanes->count - lanes_size(layout.shown);
+    int blanks = layout.lanes_column, hidden = lanes->count - lanes_size(layout.shown) + lanes->unnamed;
     for (int lane = 0; lane < lanes->count; lane++) {
         if (!(layout.shown & LANES_BIT(lane)))
             continue;

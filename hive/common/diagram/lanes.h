@@ -53,7 +53,14 @@ enum lanes_sign {
 };
 
 /* How a lane is drawn where it has no sign. */
-enum lanes_line { LANES_LINE_UP, LANES_LINE_LEADER, LANES_LINE_CUT_OFF, LANES_LINE_PAUSED, LANES_LINE_DOWN };
+enum lanes_line {
+    LANES_LINE_UP,
+    LANES_LINE_LEADER,
+    LANES_LINE_CUT_OFF,
+    LANES_LINE_PAUSED,
+    LANES_LINE_DOWN,
+    LANES_LINE_NO_VOTE
+};
 
 /* A set of lanes, with a bit for each lane. */
 typedef uint64_t lanes_set;
@@ -94,6 +101,9 @@ struct lanes {
     int count;
     /* The last lane stands for a client, not a node. */
     bool has_client;
+    /* The lanes of queens that have no vote, and the number of voters whose names are unknown. */
+    lanes_set without_vote;
+    int unnamed;
     struct lanes_row *rows; /* owned */
     int row_count;
 };
@@ -103,6 +113,9 @@ void lanes_finish(struct lanes *lanes);
 /* Returns the index of the lane with this name, and adds the lane if it is new. Returns LANES_NONE if there
  * are LANES_MAX other lanes already. */
 int lanes_lane(struct lanes *lanes, const char *name);
+
+/* Sorts the lanes of a diagram without rows by their names, in which numbers count as numbers. */
+void lanes_sort(struct lanes *lanes);
 
 /* Appends a row with the formatted text, which continues the lines of the row before. Returns the row, which
  * is valid until the next call. */

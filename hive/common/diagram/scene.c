@@ -77,12 +77,14 @@ void scene_apply(const struct lanes *lanes, const struct hive_event *event, stru
     }
 }
 
-lanes_set scene_cut_off(const struct lanes_scene *scene, int queens, int needed)
+lanes_set scene_cut_off(const struct lanes_scene *scene, struct members members)
 {
     lanes_set cut_off = 0;
-    for (int lane = 0; lane < queens; lane++)
-        if (scene->cuts[lane] && queens - lanes_size(scene->cuts[lane]) < needed)
+    for (int lane = 0; lane < LANES_MAX; lane++) {
+        lanes_set lost = scene->cuts[lane] & members.voters;
+        if (lost && members.count - lanes_size(lost) < members_needed(members))
             cut_off |= LANES_BIT(lane);
+    }
     return cut_off;
 }
 
@@ -177,7 +179,8 @@ void scene_draw_arrows(struct lanes_row *row, lanes_set actors, lanes_set reache
             row->signs[lane] = LANES_SIGN_SILENT;
 }
 
-static enum lanes_line line_of(const struct lanes_scene *scene, lanes_set cut_off, lanes_set lane)
+static enum lanes_line line_of(const struct lanes *lanes, const struct lanes_scene *scene, lanes_set cut_off,
+                               lanes_set lane)
 {
     if (scene->down & lane)
         return LANES_LINE_DOWN;
@@ -185,11 +188,14 @@ static enum lanes_line line_of(const struct lanes_scene *scene, lanes_set cut_of
         return LANES_LINE_PAUSED;
     if (cut_off & lane)
         return LANES_LINE_CUT_OFF;
+    if (lanes->without_vote & lane)
+        return LANES_LINE_NO_VOTE;
     return scene->leaders & lane ? LANES_LINE_LEADER : LANES_LINE_UP;
 }
 
-void scene_draw_lines(struct lanes_row *row, const struct lanes_scene *scene, lanes_set cut_off)
+void scene_draw_lines(const struct lanes *lanes, struct lanes_row *row, const struct lanes_scene *scene,
+                      lanes_set cut_off)
 {
     for (int lane = 0; lane < LANES_MAX; lane++)
-        row->lines[lane] = (uint8_t)line_of(scene, cut_off, LANES_BIT(lane));
+        row->lines[lane] = (uint8_t)line_of(lanes, scene, cut_off, LANES_BIT(lane));
 }

@@ -11,6 +11,7 @@
 #include "hive/memory.h"
 
 #define SKEW_US 100000 /* how much earlier than its cause another host may date an event */
+#define TURN_US 5000   /* a leader sends a new entry in the turn of its loop in which it appends the entry */
 
 struct search {
     struct write_diagram *write;
@@ -23,6 +24,12 @@ struct search {
     lanes_set holders, catching_up, caught_up;
     /* For each leader, the queens that are known to have got a copy from it. */
     lanes_set receivers[LANES_MAX];
+    /* The number of queens without a lane, such as learners, that have the entry. */
+    int other_holders;
+    /* The event in which the author has appended the entry or, without that, one in which a follower has. */
+    const struct hive_event *appended;
+    /* From this time on, the author has had other members, so the count of copies would mislead. */
+    int64_t change_us;
     bool is_committed;
     /* The author has reported when its own copy was on disk. Without that, its count is not known. */
     bool is_countable;
@@ -64,18 +71,42 @@ static void add_step(struct write_diagram *write, enum write_step_kind kind, con
 
 /* ---- the events that concern it ---- */
 
-static const char *author_of(const struct hive_event *appended)
+/* Returns true if a leader has reported this event about an entry. The event of a follower names its leader, except
+ * that queens of older releases do not name a former member. */
+static bool is_by_leader(const struct hive_story *story, const struct hive_event *event)
 {
-    return appended->peer[0] ? appended->peer : appended->node;
+    if (event->peer[0])
+        return false;
+    const struct hive_event *follows = story_last_before(story, event, HIVE_EVENT_FOLLOWS, event->node, 0);
+    const struct hive_event *elected = story_last_before(story, event, HIVE_EVENT_LEADER, event->node, 0);
+    return !follows || (elected && elected > follows);
+}
+
+/* Returns the name of the leader that has made the entry, which is empty if it is unknown. */
+static const char *author_of(const struct hive_story *story, const struct hive_event *appended)
+{
+    return is_by_leader(story, appended) ? appended->node : appended->peer;
+}
+
+/* Returns true if the event, which is in EVENTS_OF_ENTRY, is about the write's entry. */
+static bool is_of_entry(const struct write_diagram *write, const struct hive_event *event)
+{
+    return write->index && event->term == write->term && EVENT_ENTRY_INDEX(event) == write->index;
+}
+
+static bool is_drop_of_entry(const struct write_diagram *write, const struct hive_event *event)
+{
+    return event->kind == HIVE_EVENT_DROPPED && event->from <= write->index && write->index <= event->to;
 }
 
 /* Returns true if the event `appended` is about this write's entry. Another dashboard can send the same
  * number, so the entry must agree with the client's last event, `last`. */
-static bool is_own_entry(const struct hive_event *appended, const struct hive_event *last)
+static bool is_own_entry(const struct hive_story *story, const struct hive_event *appended,
+                         const struct hive_event *last)
 {
     if (last->kind == HIVE_EVENT_WRITE_DONE)
         return EVENT_ENTRY_INDEX(appended) == EVENT_ENTRY_INDEX(last);
-    return last->kind != HIVE_EVENT_WRITE_REFUSED && strcmp(author_of(appended), last->node) == 0;
+    return last->kind != HIVE_EVENT_WRITE_REFUSED && strcmp(author_of(story, appended), last->node) == 0;
 }
 
 static void find_entry(struct search *search, const struct hive_event *request)
@@ -87,26 +118,95 @@ static void find_entry(struct search *search, const struct hive_event *request)
             last = event;
     for (const struct hive_event *event = search->story->items; event < story_end(search->story); event++) {
         if (event->kind != HIVE_EVENT_APPENDED || EVENT_VALUE(event) != write->value ||
-            event->time_us < write->begin_us - SKEW_US || !is_own_entry(event, last))
+            event->time_us < write->begin_us - SKEW_US || !is_own_entry(search->story, event, last))
+            continue;
+        bool is_authors = is_by_leader(search->story, event);
+        if (search->appended && (!is_authors || EVENT_ENTRY_INDEX(event) != write->index))
             continue;
         write->index = EVENT_ENTRY_INDEX(event);
         write->term = event->term;
-        write->voters = event->voters ? event->voters : write->voters;
-        search->author = scene_lane(&write->lanes, author_of(event));
-        return;
+        search->appended = event;
+        if (is_authors)
+            return;
     }
+}
+
+/* Returns the name of a queen that needs a lane because of the event, even if it is not known as a voter, or NULL. */
+static const char *participant_of(const struct search *search, const struct hive_event *event, bool is_open)
+{
+    const struct write_diagram *write = search->write;
+    if (event_is_in(event->kind, EVENTS_OF_WRITER) && EVENT_VALUE(event) == write->value)
+        return event->node;
+    if (event->kind == HIVE_EVENT_LEADER && is_open && event->term > write->term)
+        return event->node;
+    /* The members of that time got their copies at once. */
+    bool is_at_once = search->appended && event->time_us < search->appended->time_us + TURN_US;
+    if (event->kind == HIVE_EVENT_SENT && !write->members.voters && is_of_entry(write, event) && is_at_once)
+        return event->peer;
+    return NULL;
+}
+
+/* Replaces the lanes of the present queens by those of the write: the voters of its time, the queens that the client
+ * has asked, and the leaders that decide its fate. */
+static void choose_lanes(struct search *search, const struct hive_event *request)
+{
+    struct write_diagram *write = search->write;
+    struct members_source source;
+    const struct hive_event *moment = search->appended ? search->appended : request;
+    members_source_init(&source, search->story, &write->lanes);
+    write->members = members_find(&source, moment, &write->lanes);
+    bool is_open = write->index != 0;
+    for (const struct hive_event *event = request; event < story_end(search->story); event++) {
+        const char *name = participant_of(search, event, is_open);
+        if (name && name[0])
+            lanes_lane(&write->lanes, name);
+        if ((event->kind == HIVE_EVENT_COMMITTED && is_of_entry(write, event)) ||
+            is_drop_of_entry(write, event))
+            is_open = false;
+    }
+    const char *author = search->appended ? author_of(search->story, search->appended) : "";
+    if (author[0])
+        lanes_lane(&write->lanes, author);
+    lanes_sort(&write->lanes);
+    write->members = members_find(&source, moment, &write->lanes);
+    search->author = scene_lane(&write->lanes, author);
+    int queens = write->lanes.count;
+    write->lanes.has_client = lanes_lane(&write->lanes, "client") == queens;
+    search->client = write->lanes.has_client ? LANES_BIT(queens) : 0;
+    members_mark_lanes(write->members, &write->lanes);
+}
+
+/* Returns the time at which the author has listed its voters for the second time, or INT64_MAX. If the voters are
+ * not known by name, they may have changed at any time. */
+static int64_t find_change(const struct search *search)
+{
+    const struct hive_event *appended = search->appended;
+    if (!appended || !search->write->members.voters)
+        return 0;
+    int listed = 0;
+    for (const struct hive_event *event = appended; event < story_end(search->story); event++) {
+        char name[HIVE_EVENT_NODES_BYTES];
+        if (event->kind != HIVE_EVENT_VOTERS || strcmp(event->node, appended->node) != 0)
+            continue;
+        if (listed >= appended->voters)
+            return event->time_us;
+        for (const char *rest = event->peer; (rest = story_next_name(rest, name));)
+            listed++;
+    }
+    return INT64_MAX;
 }
 
 static lanes_set absent_in(const struct write_diagram *write, const struct lanes_scene *scene)
 {
-    return scene->down | scene->paused | scene_cut_off(scene, write->queens, write->needed);
+    return scene->down | scene->paused | scene_cut_off(scene, write->members);
 }
 
 /* Returns true if the entry was replaced on all queens that had it, and never committed. While any queen has
  * the entry, it may still be committed: see figure 8 of the Raft paper. */
 static bool is_lost(const struct search *search)
 {
-    return !search->holders && !search->is_committed && write_step(search->write, WRITE_REPLACE);
+    return !search->holders && !search->other_holders && !search->is_committed &&
+           write_step(search->write, WRITE_REPLACE);
 }
 
 /* Returns the queens whose fate still matters to the write: those that lack a committed entry, or hold an
@@ -161,7 +261,7 @@ static void take_entry_event(struct search *search, const struct hive_event *eve
         search->holders |= node;
         if (peer)
             search->receivers[lanes_first(peer)] |= node;
-        if (!event->peer[0])
+        if (is_by_leader(search->story, event))
             add_step(write, WRITE_APPEND, event, node, 0, 0);
     } else if (event->kind == HIVE_EVENT_SENT) {
         add_step(write, WRITE_SEND, event, peer, node, peer);
@@ -176,8 +276,8 @@ static void take_entry_event(struct search *search, const struct hive_event *eve
         search->receivers[lanes_first(node)] |= peer;
         add_step(write, WRITE_COPY, event, peer, peer & ~node, node);
     } else {
-        if (event->peer[0])
-            add_step(write, WRITE_LEARN, event, node, peer, node);
+        if (!is_by_leader(search->story, event))
+            add_step(write, WRITE_LEARN, event, peer ? node : 0, peer, node);
         else if (is_author || (node & search->successors && !search->is_committed))
             add_step(write, is_author ? WRITE_COMMIT : WRITE_LATE_COMMIT, event, node, 0, 0);
         search->is_committed = true;
@@ -207,7 +307,7 @@ static void take_repair_event(struct search *search, const struct hive_event *ev
 static void take_drop(struct search *search, const struct hive_event *event, lanes_set node)
 {
     struct write_diagram *write = search->write;
-    if (!(search->holders & node) || event->from > write->index || event->to < write->index)
+    if (!(search->holders & node) || !is_drop_of_entry(write, event))
         return;
     const struct hive_event *follows =
         story_last_before(search->story, event, HIVE_EVENT_FOLLOWS, event->node, 0);
@@ -216,16 +316,29 @@ static void take_drop(struct search *search, const struct hive_event *event, lan
     search->holders &= ~node;
 }
 
+/* A queen without a lane has no steps, but it can keep the entry alive, and know of its commit. */
+static void take_event_without_lane(struct search *search, const struct hive_event *event)
+{
+    if (event->kind == HIVE_EVENT_APPENDED && is_of_entry(search->write, event))
+        search->other_holders++;
+    else if (event->kind == HIVE_EVENT_COMMITTED && is_of_entry(search->write, event))
+        search->is_committed = true;
+    else if (is_drop_of_entry(search->write, event) && search->other_holders)
+        search->other_holders--;
+}
+
 static void take_event(struct search *search, const struct hive_event *event)
 {
     struct write_diagram *write = search->write;
     lanes_set node = scene_lane(&write->lanes, event->node), peer = scene_lane(&write->lanes, event->peer);
     bool is_open = write->index && !search->is_committed && !is_lost(search);
-    if (event_is_in(event->kind, EVENTS_OF_WRITER)) {
+    if (!node) {
+        take_event_without_lane(search, event);
+    } else if (event_is_in(event->kind, EVENTS_OF_WRITER)) {
         if (EVENT_VALUE(event) == write->value)
             take_client_event(search, event, node);
     } else if (event_is_in(event->kind, EVENTS_OF_ENTRY)) {
-        if (node && write->index && event->term == write->term && EVENT_ENTRY_INDEX(event) == write->index)
+        if (is_of_entry(write, event))
             take_entry_event(search, event, node, peer);
         else if (is_open && node == search->author && EVENT_ENTRY_INDEX(event) > write->index)
             search->is_countable = false; /* a queen reports only on its newest write */
@@ -319,12 +432,14 @@ static int count_copies(const struct search *search, int64_t settled_us)
             step->reached = 0;
         }
         /* A new leader may replace copies, and a queen that catches up is too late to count. */
-        if (step->kind == WRITE_NEW_LEADER || (step->kind == WRITE_BEHIND && informed))
+        if (step->kind == WRITE_NEW_LEADER || (step->kind == WRITE_BEHIND && informed) ||
+            step->time_us >= search->change_us)
             is_counting = false;
         if (step->kind == WRITE_COPY && step->event->voters)
-            counted |= step->actors;
+            counted |= step->actors & write->members.voters;
         /* A copy that came with a snapshot has no event, so the count may lack it. */
-        bool shows_majority = step->kind == WRITE_COMMIT && lanes_size(counted) >= write->needed;
+        bool shows_majority =
+            step->kind == WRITE_COMMIT && lanes_size(counted) >= members_needed(write->members);
         if (is_counting && (step->kind == WRITE_COPY || shows_majority))
             step->copies = lanes_size(counted);
         if (step->kind == WRITE_APPEND || step->kind == WRITE_SEND || step->kind == WRITE_COPY)
@@ -336,7 +451,8 @@ static int count_copies(const struct search *search, int64_t settled_us)
         step->holders = holders | informed;
         step->informed = informed;
     }
-    bool is_waiting = is_counting && !search->is_term_over && !(search->scene.down & search->author);
+    bool is_waiting = is_counting && search->change_us == INT64_MAX && !search->is_term_over &&
+                      !(search->scene.down & search->author);
     return is_waiting ? lanes_size(counted) : 0;
 }
 
@@ -357,7 +473,7 @@ static void write_title(const struct search *search, int copies)
     } else if (write_step(write, WRITE_REFUSAL)) {
         hive_buffer_append_text(&title, "refused, nothing was changed");
     } else if (copies) {
-        hive_buffer_format(&title, "waits at %d of %d copies", copies, write->voters);
+        hive_buffer_format(&title, "waits at %d of %d copies", copies, write->members.count);
     } else {
         hive_buffer_append_text(&title,
                                 write_step(write, WRITE_UNKNOWN) ? "outcome unknown" : "no answer yet");
@@ -374,11 +490,9 @@ void write_find(struct write_diagram *write, const struct hive_story *story, con
     write->value = EVENT_VALUE(request);
     snprintf(write->text, sizeof write->text, "x=%" PRIu64, write->value);
     write->begin_us = request->time_us;
-    write->queens = write->voters = write->lanes.count;
-    write->lanes.has_client = lanes_lane(&write->lanes, "client") == write->queens;
-    search.client = write->lanes.has_client ? LANES_BIT(write->queens) : 0;
     find_entry(&search, request);
-    write->needed = write->voters / 2 + 1;
+    choose_lanes(&search, request);
+    search.change_us = find_change(&search);
     for (const struct hive_event *event = story->items; event < story_end(story); event++) {
         if (event_is_in(event->kind, EVENTS_OF_FAULTS))
             take_fault(&search, event);

@@ -1,5 +1,6 @@
 /* The signs and words of each step of a write, and the steps that remain if there are too few rows. */
 #include <assert.h>
+#include <stdio.h>
 #include <string.h>
 
 #include "base/reason.h"
@@ -60,7 +61,7 @@ static const struct scene_wording *wording_of(const struct write_step *step, lan
 static void draw_step(struct write_diagram *write, const struct write_step *step)
 {
     const struct hive_event *event = step->event;
-    lanes_set cut_off = scene_cut_off(&step->scene, write->queens, write->needed);
+    lanes_set cut_off = scene_cut_off(&step->scene, write->members);
     bool is_early = step->kind == WRITE_FAULT && event->time_us <= write->begin_us;
     const struct scene_field fields[] = {
         {"{role}", .text = step->actors == step->scene.leaders ? ", the leader," : ""},
@@ -70,7 +71,7 @@ static void draw_step(struct write_diagram *write, const struct write_step *step
         {"{index}", .number = write->index},
         {"{term}", .number = event->term},
         {"{copies}", .number = (uint64_t)step->copies},
-        {"{voters}", .number = (uint64_t)write->voters},
+        {"{voters}", .number = (uint64_t)write->members.count},
         {"{next}", .number = EVENT_NEXT_INDEX(event)},
         {"{match}", .number = EVENT_MATCH_INDEX(event)},
         {"{reason}", .text = event->reason},
@@ -80,11 +81,18 @@ static void draw_step(struct write_diagram *write, const struct write_step *step
     struct lanes_row *row =
         scene_add_row(&write->lanes, time_us, wording_of(step, cut_off), step->actors, fields);
     scene_draw_arrows(row, step->senders, step->reached, step->silent);
-    scene_draw_lines(row, &step->scene, cut_off);
+    scene_draw_lines(&write->lanes, row, &step->scene, cut_off);
     row->is_note = step->kind == WRITE_LOST;
     row->is_answer = step->senders == step->actors || step->kind == WRITE_COPY;
     row->votes = step->copies;
-    row->needed = step->copies ? write->needed : 0;
+    row->needed = step->copies ? members_needed(write->members) : 0;
+}
+
+void write_note(const struct write_diagram *write, char *text, size_t bytes)
+{
+    text[0] = '\0';
+    if (write->members.count)
+        snprintf(text, bytes, "a majority is %d of %d", members_needed(write->members), write->members.count);
 }
 
 void write_draw(struct write_diagram *write)

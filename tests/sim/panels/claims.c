@@ -13,6 +13,16 @@
 
 /* ---- patterns ---- */
 
+const char *claims_read_queen(const char *text, uint64_t *queen)
+{
+    bool is_address = strncmp(text, "queen-", 6) == 0; /* "queen-4:1" */
+    const char *digit = text + (is_address ? 6 : 1);
+    if (text[0] != 'q' || !isdigit(*digit))
+        return NULL;
+    *queen = TRUTH_BIT(*digit - '0');
+    return digit + (is_address ? 3 : 1);
+}
+
 /* Reads "q1, q4" or "5 nodes", which stands for the actors. Returns the rest of the text, or NULL. */
 static const char *read_names(const char *text, uint64_t actors, uint64_t *names)
 {
@@ -21,10 +31,10 @@ static const char *read_names(const char *text, uint64_t actors, uint64_t *names
         *names = actors;
         return text + 7;
     }
-    for (; text[0] == 'q' && isdigit(text[1]); text += 4) {
-        *names |= TRUTH_BIT(text[1] - '0');
-        if (strncmp(text + 2, ", q", 3) != 0)
-            return text + 2;
+    for (uint64_t queen; (text = claims_read_queen(text, &queen)); text += 2) {
+        *names |= queen;
+        if (strncmp(text, ", q", 3) != 0)
+            return text;
     }
     return NULL;
 }
@@ -82,11 +92,13 @@ static struct tally {
 
 static void print_example(const char *name, const struct claim *claim)
 {
+    static const char *const releases[] = {
+        [TRUTH_CURRENT] = "this release", [TRUTH_1_5] = "release 1.5.0", [TRUTH_1_4] = "release 1.4.0"};
     struct hive_buffer diagram = {0};
     if (claim->diagram)
         lanes_print(claim->diagram, 110, false, &diagram);
-    printf("seed %" PRIu64 ", %d queens, at %.3f s: \"%s\" about %.6f s is false (%s)\n%s\n%s\n", truth.seed,
-           truth.queen_count, (double)(truth.now_us - TRUTH_EPOCH_US) / 1e6, claim->text,
+    printf("seed %" PRIu64 ", %s, at %.3f s: \"%s\" about %.6f s is false (%s)\n%s\n%s\n", truth.seed,
+           releases[truth.release], (double)(truth.now_us - TRUTH_EPOCH_US) / 1e6, claim->text,
            (double)(claim->time_us - TRUTH_EPOCH_US) / 1e6, name, claim->context ? claim->context : "",
            diagram.data ? diagram.data : "");
     hive_buffer_finish(&diagram);

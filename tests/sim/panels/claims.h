@@ -18,9 +18,11 @@ struct claim {
     uint64_t names[3], numbers[3];
     /* The moment that it is about. */
     int64_t time_us;
-    /* In a diagram: its row, and the queens that have a sign in it. */
+    /* In a diagram: its row, the queens that have a sign in it, and those to which its arrows point. */
     const struct lanes_row *row;
-    uint64_t actors;
+    uint64_t actors, receivers;
+    /* The true voters of the candidate or the leader that the row is about. */
+    uint64_t voters;
     /* The term of the row of an election, or the value of a write. */
     uint64_t term, value;
     /* It is shown by `launcher why`, and not by hivetop. */
@@ -48,6 +50,9 @@ void claims_count(const char *name, bool is_true, const struct claim *claim);
 /* Prints how often each claim was checked, and how often it was false. Returns true if none was. */
 bool claims_report(void);
 
+/* Reads the name of a queen, or the address of one whose name is forgotten. Returns the rest of the text, or NULL. */
+const char *claims_read_queen(const char *text, uint64_t *queen);
+
 /* The queen of a set that has one. */
 static inline int claim_queen(uint64_t set)
 {
@@ -55,6 +60,13 @@ static inline int claim_queen(uint64_t set)
 }
 
 /* ---- claims_scene.c: what both kinds of diagram have ---- */
+
+/* Returns the queens that these lanes of the claim's diagram stand for. */
+uint64_t claim_queens_of(const struct claim *claim, lanes_set lanes);
+
+/* Judges the lanes and the `members` of the claim's diagram. Beside the voters, the queens in `others` may have a lane,
+ * because they took part. With `is_reported`, the diagram has the events of the candidate or the leader. */
+void claims_check_lanes(const struct claim *claim, struct members members, uint64_t others, bool is_reported);
 
 /* True if the program that makes the claim has certainly got what the queen did at that time: the queen has
  * run until the next poll of hivetop, or until `launcher why` asked it. */
@@ -75,13 +87,20 @@ void claims_check_event(const char *text, int64_t time_us);
 
 /* ---- claims_election.c ---- */
 
-void claims_check_election(const struct election *election, bool is_of_launcher);
+/* With `is_whole`, no step was left out for lack of room. */
+void claims_check_election(const struct election *election, bool is_of_launcher, bool is_whole);
+
+/* True if the old leader was stopped, killed or paused before the winner of the term became a candidate. */
+bool claim_is_stopped_in_time(int old, raft_term term);
 
 /* Two diagrams of one election must not have different durations in their titles. */
 void claims_compare_durations(const struct election *one, const struct election *other);
 
 /* Two stops of the key { must not be at the same election. */
 void claims_compare_stops(int64_t earlier_ms, int64_t later_ms);
+
+/* Judges the sentences of `launcher events`, and the conclusion of `launcher why` about each pre-vote. */
+void claims_check_story(const struct hive_story *story, int64_t settled_us);
 
 /* ---- claims_screen.c ---- */
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "client/story.h"
 #include "sim/panels/claims.h"
 
 static bool has_arrived(int from, int to, enum raft_message_type type, raft_term term)
@@ -17,7 +18,7 @@ static bool has_arrived(int from, int to, enum raft_message_type type, raft_term
 
 static bool has_reached_receivers(const struct claim *claim, enum raft_message_type type)
 {
-    EACH_QUEEN(queen, claim->row->receivers) {
+    EACH_QUEEN(queen, claim->receivers) {
         if (!has_arrived(claim_queen(claim->names[0]), queen, type, claim->term))
             return false;
     }
@@ -50,6 +51,18 @@ static uint64_t supporters(int candidate, raft_term term, int64_t time_us)
 }
 
 /* ---- causes ---- */
+
+/* True if the queen has become a candidate in the term because the old leader has asked it to. */
+static bool has_taken_over(int old, int queen, raft_term term)
+{
+    EACH_MESSAGE(message, old, queen) {
+        if (message->has_arrived && message->content.type == RAFT_TIMEOUT_NOW &&
+            message->content.term == term - 1 && truth_at(queen, message->time_us - 1)->term < term &&
+            truth_at(queen, message->time_us)->term == term)
+            return true;
+    }
+    return false;
+}
 
 static bool has_timed_out(const struct claim *claim)
 {
@@ -85,6 +98,19 @@ static bool has_handed_over(const struct claim *claim)
                        claim->term - 1);
 }
 
+static bool has_handed_over_after_removal(const struct claim *claim)
+{
+    return has_handed_over(claim) &&
+           !(truth_at(claim_queen(claim->names[1]), claim->time_us)->members & claim->names[0]);
+}
+
+static bool has_got_handover(const struct claim *claim)
+{
+    int64_t won_us;
+    int old = truth_winner(claim->term - 1, &won_us);
+    return old && has_arrived(old, claim_queen(claim->names[0]), RAFT_TIMEOUT_NOW, claim->term - 1);
+}
+
 /* ---- requests and answers ---- */
 
 static bool has_asked(const struct claim *claim)
@@ -110,7 +136,7 @@ static bool has_refused(const struct claim *claim)
         if (!strstr(claim->text, reasons[refusal]))
             continue;
         EACH_QUEEN(voter, claim->names[0])
-            EACH_QUEEN(candidate, claim->row->receivers ? claim->row->receivers : UINT64_MAX) {
+            EACH_QUEEN(candidate, claim->receivers ? claim->receivers : UINT64_MAX) {
                 if (has_answered(voter, candidate, (enum raft_refusal)refusal, claim->time_us))
                     refusers |= TRUTH_BIT(voter);
             }
@@ -150,6 +176,12 @@ static bool has_won(const struct claim *claim)
            won_us <= claim->time_us && has_reached_receivers(claim, RAFT_APPEND_ENTRIES);
 }
 
+static bool has_got_majority(const struct claim *claim)
+{
+    return claim->row->votes <=
+           lanes_size(truth_voters(claim_queen(claim->names[0]), claim->term, claim->time_us));
+}
+
 static bool has_no_winner(const struct claim *claim)
 {
     int64_t won_us;
@@ -166,13 +198,14 @@ static bool has_no_winner_yet(const struct claim *claim)
 static bool is_split(const struct claim *claim)
 {
     return has_no_winner(claim) && lanes_size(truth_candidates(claim->numbers[0])) > 1 &&
-           (int)claim->numbers[1] == truth.needed;
+           (int)claim->numbers[1] == truth_majority(claim->voters);
 }
 
 static bool came_too_late(const struct claim *claim)
 {
     EACH_QUEEN(candidate, UINT64_MAX) {
-        if (lanes_size(truth_voters(candidate, claim->numbers[0], truth.now_us)) >= truth.needed)
+        if (lanes_size(truth_voters(candidate, claim->numbers[0], truth.now_us)) >=
+            truth_majority(claim->voters))
             return has_no_winner(claim);
     }
     return false;
@@ -183,13 +216,18 @@ static bool tries_in_vain(const struct claim *claim)
     int candidate = claim_queen(claim->names[0]);
     uint64_t voters =
         supporters(candidate, claim->term, truth.now_us) | truth_voters(candidate, claim->term, truth.now_us);
-    return (int)claim->numbers[0] <= lanes_size(voters) && (int)claim->numbers[1] == truth.needed;
+    return (int)claim->numbers[0] <= lanes_size(voters) &&
+           (int)claim->numbers[1] == truth_majority(claim->voters);
 }
 
 static const struct claim_rule row_rules[] = {
     {"@'s timeout runs out: no heartbeat", has_timed_out},
     {"@ sees the leader's connection close", has_lost_connection},
     {"@ hands the leadership to @", has_handed_over},
+    {"@ was removed, and hands over to @", has_handed_over_after_removal},
+    {"the old leader hands over to @", has_got_handover},
+    {"@ gets the rest from unknown voters", has_got_majority},
+    {"no winner in term %", has_no_winner},
     {"@ asks whether it could win *", has_asked},
     {"@ would vote for @", would_vote},
     {"@ refuse*", has_refused},
@@ -232,7 +270,95 @@ static int count_rounds(raft_term term)
     return rounds;
 }
 
-void claims_check_election(const struct election *election, bool is_of_launcher)
+/* Returns the voters that the queen had when it last asked for votes in the term until that time, or else when it first did. Returns 0 if it never did. */
+static uint64_t voters_of_request(int candidate, raft_term term, int64_t time_us)
+{
+    const struct truth_queen *queen = &truth.queens[candidate];
+    uint64_t voters = 0;
+    for (size_t i = 0; i < queen->request_count; i++) {
+        const struct truth_request *request = &queen->requests[i];
+        if (request->term == term && (!voters || request->time_us <= time_us))
+            voters = request->voters;
+    }
+    EACH_STATE(
+        state,
+        candidate) { /* the only voter asks nobody, and the requests of a candidate wait for its disk */
+        if (state->is_up && state->term == term && state->vote == candidate)
+            return !voters || state->time_us <= time_us ? state->voters : voters;
+    }
+    return voters;
+}
+
+/* Returns the voters of the step's candidate, or else those of the election's favourite. */
+static uint64_t voters_of_step(const struct claim *claim, const struct election *election,
+                               const struct election_step *step)
+{
+    lanes_set candidates = LANES_BIT(election->favourite < 0 ? 0 : election->favourite);
+    raft_term term = election->term;
+    if (step && (step->candidate != LANES_NONE || step->kind == ELECTION_NOBODY_WON)) {
+        candidates = step->candidate == LANES_NONE ? step->actors : LANES_BIT(step->candidate);
+        term = step->term;
+    }
+    uint64_t queens = claim_queens_of(claim, candidates);
+    if (!queens)
+        return 0;
+    bool has_time = step && step->candidate != LANES_NONE;
+    return voters_of_request(claim_queen(queens), term, has_time ? step->time_us : truth.now_us);
+}
+
+/* The lanes are the voters of the favourite. Other candidates may have had other voters, and the old leader may have
+ * lost its vote. */
+static void check_lanes(struct claim *claim, const struct election *election)
+{
+    uint64_t others = 0;
+    int64_t won_us;
+    for (raft_term term = election->term_before; term <= election->term; term++) {
+        EACH_QUEEN(queen, UINT64_MAX) {
+            uint64_t voters = voters_of_request(queen, term, truth.now_us);
+            if (truth_winner(term, &won_us) == queen || (term > election->term_before && voters))
+                others |= TRUTH_BIT(queen);
+            if (term > election->term_before)
+                others |= voters | voters_of_request(queen, term, 0);
+        }
+    }
+    bool is_reported = false;
+    for (const struct election_step *step = election->steps; step < election->steps + election->count; step++)
+        is_reported |= step->kind == ELECTION_CANDIDATE && step->term == election->term &&
+                       step->candidate == election->favourite && !step->is_inferred;
+    claims_check_lanes(claim, election->members, others, is_reported);
+}
+
+/* A diagram that has all its steps shows as many votes as the winner needs, and the cause of a handover. */
+static void check_completeness(struct claim *claim, const struct election *election)
+{
+    int votes = 0, needed = 0;
+    bool has_handover = false, has_candidacy = false, has_removal = false;
+    for (const struct election_step *step = election->steps; step < election->steps + election->count;
+         step++) {
+        if (step->term != election->term || step->candidate != election->favourite)
+            continue;
+        const struct lanes_row *row = &election->lanes.rows[step - election->steps];
+        has_handover |= step->kind == ELECTION_HANDOVER;
+        has_removal |= strstr(row->text, "was removed") != NULL;
+        has_candidacy |= step->kind == ELECTION_CANDIDATE && !step->is_inferred;
+        if (row->needed && row->votes > votes) {
+            votes = row->votes;
+            needed = row->needed;
+        }
+    }
+    claims_count("a win has the needed votes", votes >= needed, claim);
+    int64_t won_us;
+    int winner = truth_winner(election->term, &won_us), old = truth_winner(election->term - 1, &won_us);
+    if (!has_candidacy || !old || !has_taken_over(old, winner, election->term))
+        return;
+    claims_count("a handover is drawn", has_handover, claim);
+    truth_winner(election->term, &won_us);
+    bool is_removed = !(truth_at(winner, won_us - 1)->members & TRUTH_BIT(old));
+    if (is_removed && truth.release == TRUTH_CURRENT)
+        claims_count("a removal is drawn as the cause", has_removal, claim);
+}
+
+void claims_check_election(const struct election *election, bool is_of_launcher, bool is_whole)
 {
     char title[LANES_TEXT_BYTES], context[2 * LANES_TEXT_BYTES];
     election_title(election, title, sizeof title);
@@ -254,9 +380,15 @@ void claims_check_election(const struct election *election, bool is_of_launcher)
     if (rounds)
         claims_count("the number of rounds", strtol(rounds + 8, NULL, 10) == count_rounds(election->term),
                      &claim);
+    claim.voters = voters_of_step(&claim, election, NULL);
+    if (claim.voters)
+        check_lanes(&claim, election);
+    if (is_whole && election->is_won)
+        check_completeness(&claim, election);
     for (int i = 0; i < election->count; i++) {
+        claim.voters = voters_of_step(&claim, election, &election->steps[i]);
         claim.row = &election->lanes.rows[i];
-        claim.actors = election->steps[i].actors;
+        claim.actors = claim_queens_of(&claim, election->steps[i].actors);
         claim.time_us = election->steps[i].time_us;
         claim.term = election->steps[i].term;
         claims_check_row(row_rules, &claim, claim.time_us);
@@ -287,6 +419,91 @@ void claims_compare_durations(const struct election *one, const struct election 
         &(struct claim){
             .text = second, .time_us = other->won_us, .diagram = &other->lanes, .context = context.data});
     hive_buffer_finish(&context);
+}
+
+/* ---- the list of events ---- */
+
+bool claim_is_stopped_in_time(int old, raft_term term)
+{
+    int64_t won_us;
+    int winner = truth_winner(term, &won_us);
+    EACH_STATE(state, winner) {
+        if (state->term != term)
+            continue;
+        for (const struct truth_state *was = truth_at(old, state->time_us); was >= truth.queens[old].states;
+             was--) {
+            if (was->is_stopping || !was->is_up || was->is_paused)
+                return true;
+            if (was->role == RAFT_LEADER && was[-1].role != RAFT_LEADER)
+                break;
+        }
+        break;
+    }
+    return false;
+}
+
+/* ---- launcher events ---- */
+
+static bool is_vote(const struct claim *claim)
+{
+    return truth_voters(claim_queen(claim->names[1]), claim->numbers[0], claim->time_us) & claim->names[0];
+}
+
+static bool follows_winner(const struct claim *claim)
+{
+    int64_t won_us;
+    return truth_winner(claim->numbers[0], &won_us) == claim_queen(claim->names[1]);
+}
+
+static bool has_that_many_votes(const struct claim *claim)
+{
+    int candidate = claim_queen(claim->names[0]);
+    return (int)claim->numbers[0] <= lanes_size(truth_voters(candidate, claim->term, claim->time_us)) &&
+           (int)claim->numbers[1] ==
+               truth_majority(voters_of_request(candidate, claim->term, claim->time_us));
+}
+
+static bool is_taken_over(const struct claim *claim)
+{
+    int old = claim_queen(claim->names[1]), queen = claim_queen(claim->names[0]);
+    bool is_removed = !(truth_at(queen, claim->time_us)->members & claim->names[1]);
+    return has_arrived(old, queen, RAFT_TIMEOUT_NOW, claim->term - 1) &&
+           (is_removed || !strstr(claim->text, "removed"));
+}
+
+/* A pre-vote is repeated, and can succeed once faults have ended. So the claim is false only if it comes before
+ * the answers can have arrived. */
+static bool lacks_support(const struct claim *claim)
+{
+    int candidate = claim_queen(claim->names[0]);
+    uint64_t voters = voters_of_request(candidate, claim->term, claim->time_us);
+    return (int)claim->numbers[1] == truth_majority(voters) &&
+           truth.now_us - claim->time_us > 2 * truth.slow_motion_us;
+}
+
+static const struct claim_rule story_rules[] = {
+    {"@ votes for @ in term %", is_vote},
+    {"@ follows @ in term %", follows_winner},
+    {"@ has % of % needed votes", has_that_many_votes},
+    {"@ is a candidate in term %, and votes for itself: the leadership is handed over by @*", is_taken_over},
+    {"term %: (split vote, |)nobody won", has_no_winner},
+    {"@ would get % of % needed votes: it does not become a candidate", lacks_support},
+    {0},
+};
+
+void claims_check_story(const struct hive_story *story, int64_t settled_us)
+{
+    for (const struct hive_event *event = story->items; event < story_end(story); event++) {
+        char text[512];
+        struct claim claim = {
+            .text = text, .time_us = event->time_us, .term = event->term, .is_of_launcher = true};
+        hive_story_describe(story, event, text, sizeof text);
+        claims_judge(story_rules, &claim);
+        if (truth.release == TRUTH_CURRENT && event->kind == HIVE_EVENT_GOT_VOTE)
+            claims_count("a received vote names its voter", event->peer[0], &claim);
+        story_conclude(story, event, settled_us, text, sizeof text);
+        claims_judge(story_rules, &claim);
+    }
 }
 
 /* ---- the key { ---- */

@@ -32,6 +32,16 @@ static bool has_ended(const struct claim *claim)
            (!after(claim)->is_up || after(claim)->is_stopping);
 }
 
+/* The removal is in the log of some queen. */
+static bool has_ended_after_removal(const struct claim *claim)
+{
+    EACH_QUEEN(queen, UINT64_MAX)
+        for (const struct truth_state *state = truth_at(queen, claim->time_us); state->is_up; state--)
+            if (state->members && !(state->members & claim->names[0]) && state[-1].members & claim->names[0])
+                return has_ended(claim);
+    return false;
+}
+
 static bool is_paused(const struct claim *claim)
 {
     return has_right_title(claim) && !before(claim)->is_paused && after(claim)->is_paused;
@@ -46,7 +56,8 @@ static bool is_back(const struct claim *claim)
 static bool is_cut_off(const struct claim *claim)
 {
     EACH_QUEEN(queen, claim->names[0]) {
-        if (truth.queen_count - lanes_size(truth_at(queen, claim->time_us)->cuts) >= truth.needed)
+        if (lanes_size(claim->voters & ~truth_at(queen, claim->time_us)->cuts) >=
+            truth_majority(claim->voters))
             return false;
     }
     return has_right_title(claim);
@@ -63,7 +74,7 @@ static bool has_cut_links(const struct claim *claim)
 
 static bool is_healed(const struct claim *claim)
 {
-    EACH_QUEEN(queen, UINT64_MAX) {
+    EACH_QUEEN(queen, claim->actors) {
         if (truth_at(queen, claim->time_us)->cuts)
             return false;
     }
@@ -77,6 +88,7 @@ static bool steps_down(const struct claim *claim)
 
 static const struct claim_rule fault_rules[] = {
     {"@(, the leader,|) (is killed|is stopped|goes down)", has_ended},
+    {"@(, the leader,|) was removed, and stops", has_ended_after_removal},
     {"@(, the leader,|) is paused", is_paused},
     {"@ is (resumed|started)", is_back},
     {"@(, the leader,|) (is|are) cut off", is_cut_off},
@@ -85,6 +97,36 @@ static const struct claim_rule fault_rules[] = {
     {"@ (has no majority and |)steps down", steps_down},
     {0},
 };
+
+uint64_t claim_queens_of(const struct claim *claim, lanes_set lanes)
+{
+    uint64_t queens = 0, queen;
+    for (int lane = 0; lane < claim->diagram->count; lane++)
+        if (lanes & LANES_BIT(lane) && claims_read_queen(claim->diagram->names[lane], &queen))
+            queens |= queen;
+    return queens;
+}
+
+void claims_check_lanes(const struct claim *claim, struct members members, uint64_t others, bool is_reported)
+{
+    uint64_t voters = claim->voters;
+    uint64_t drawn = claim_queens_of(claim, UINT64_MAX);
+    if (!members.count) /* then a lane only claims that its queen has existed */
+        EACH_QUEEN(queen, drawn)
+            if (truth_has_run(queen, claim->time_us))
+                others |= TRUTH_BIT(queen);
+    claims_count("each lane is a queen of that time", !(drawn & ~(voters | others)), claim);
+    /* Without the report of the candidate or the leader, voters may be unknown, but then the diagram says so. */
+    int missing = lanes_size(voters & ~drawn);
+    if (members.voters)
+        claims_count("the voters are those of that time", claim_queens_of(claim, members.voters) == voters,
+                     claim);
+    else if (members.count)
+        claims_count("voters without a lane are counted",
+                     members.count == lanes_size(voters) && claim->diagram->unnamed <= missing, claim);
+    if (is_reported && truth.release == TRUTH_CURRENT)
+        claims_count("each voter has a lane", !missing, claim);
+}
 
 bool claim_is_reported(const struct claim *claim, int queen, int64_t time_us)
 {
@@ -107,7 +149,8 @@ bool claim_has_duration(const struct claim *claim, int64_t duration_us)
 
 static bool is_right_line(enum lanes_line line, const struct truth_state *state)
 {
-    if (state->is_stopping)
+    bool is_yet_to_join = line == LANES_LINE_NO_VOTE && !state->is_up; /* a later leader, in a write */
+    if (state->is_stopping || is_yet_to_join)
         return true;
     if (!state->is_up || state->is_paused)
         return line == (state->is_up ? LANES_LINE_PAUSED : LANES_LINE_DOWN);
@@ -118,11 +161,13 @@ void claims_check_row(const struct claim_rule *rules, struct claim *claim, int64
 {
     bool has_right_lines = true;
     claim->text = claim->row->text;
+    claim->receivers = claim_queens_of(claim, claim->row->receivers);
     if (!claims_judge(rules, claim) && !claims_judge(fault_rules, claim))
         claims_count("the sentence has a judge", false, claim);
-    EACH_QUEEN(queen, UINT64_MAX)
-        has_right_lines &= is_right_line(claim->row->lines[queen - 1], truth_at(queen, scene_us));
+    for (int lane = 0; lane < claim->diagram->count; lane++)
+        EACH_QUEEN(queen, claim_queens_of(claim, LANES_BIT(lane)))
+            has_right_lines &= is_right_line(claim->row->lines[lane], truth_at(queen, scene_us));
     claims_count("the lines of queens that are down or paused", has_right_lines, claim);
     if (claim->row->needed)
-        claims_count("the size of a majority", claim->row->needed == truth.needed, claim);
+        claims_count("the size of a majority", claim->row->needed == truth_majority(claim->voters), claim);
 }

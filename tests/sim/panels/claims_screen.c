@@ -17,14 +17,39 @@ static int find_leader(void)
     return leader;
 }
 
+/* Returns the state of the queen whose configuration counts: the leader or, without one, any running queen if they all
+ * agree. Returns NULL otherwise. */
+static const struct truth_state *find_configuration(void)
+{
+    if (find_leader())
+        return truth_at(find_leader(), truth.now_us);
+    const struct truth_state *found = NULL;
+    EACH_QUEEN(queen, truth.listed) {
+        const struct truth_state *state = truth_at(queen, truth.now_us);
+        while (!state->is_up && state > truth.queens[queen].states)
+            state--;
+        if (state->voters != truth_at(queen, truth.queens[queen].polled_us)->voters)
+            return NULL; /* the queen has been silent since a change */
+        if (found && (found->voters != state->voters || found->intact_voters != state->intact_voters))
+            return NULL;
+        found = state;
+    }
+    return found;
+}
+
+static uint64_t running_voters(void)
+{
+    return truth_running() & find_configuration()->intact_voters;
+}
+
 /* ---- the header ---- */
 
 static bool is_count_of_queens(const struct claim *claim)
 {
-    int leader = find_leader(), reach = truth_largest_reach(truth_running(), 0);
+    int leader = find_leader(), reach = truth_largest_reach(running_voters(), 0);
     if (leader)
-        reach = lanes_size(truth_running() & ~truth_at(leader, truth.now_us)->cuts);
-    return (int)claim->numbers[0] == reach && (int)claim->numbers[1] == truth.queen_count;
+        reach = lanes_size(running_voters() & ~truth_at(leader, truth.now_us)->cuts);
+    return (int)claim->numbers[0] == reach && (int)claim->numbers[1] == lanes_size(claim->voters);
 }
 
 static bool is_leader(const struct claim *claim)
@@ -49,50 +74,48 @@ static bool is_commit_index(const struct claim *claim)
         if (truth_running() & TRUTH_BIT(queen) && state->commit > claim->numbers[0])
             return false;
     }
-    return holders >= truth.needed;
+    return holders >=
+           truth_majority(claim->voters) - lanes_size(claim->voters & ~find_configuration()->intact_voters);
 }
 
 /* True if a queen still reaches a majority, whichever `failures` of the running queens fail. */
-static bool survives(int failures)
+static bool survives(const struct claim *claim, int failures)
 {
-    uint64_t running = truth_running();
+    uint64_t running = running_voters();
     for (uint64_t failed = 0; failed <= running; failed++)
         if (!(failed & ~running) && lanes_size(failed) == failures &&
-            truth_largest_reach(running & ~failed, 0) < truth.needed)
+            truth_largest_reach(running & ~failed, 0) < truth_majority(claim->voters))
             return false;
     return true;
 }
 
 static bool survives_that_many(const struct claim *claim)
 {
-    return survives((int)claim->numbers[0]);
+    return survives(claim, (int)claim->numbers[0]);
 }
 
 static bool survives_none(const struct claim *claim)
 {
-    (void)claim;
-    return survives(0) && !survives(1);
+    return survives(claim, 0) && !survives(claim, 1);
 }
 
 static bool has_no_majority(const struct claim *claim)
 {
-    (void)claim;
-    return !survives(0);
+    return !survives(claim, 0);
 }
 
 static bool are_all_up(const struct claim *claim)
 {
-    (void)claim;
-    return lanes_size(truth_running()) == truth.queen_count;
+    return !(claim->voters & ~truth_running());
 }
 
 /* ---- tips ---- */
 
 static bool would_elect_another(const struct claim *claim)
 {
-    (void)claim;
     int leader = find_leader();
-    return leader && truth_largest_reach(truth_running() & ~TRUTH_BIT(leader), 0) >= truth.needed;
+    return leader &&
+           truth_largest_reach(running_voters() & ~TRUTH_BIT(leader), 0) >= truth_majority(claim->voters);
 }
 
 static bool has_cut_link(const struct claim *claim)
@@ -106,7 +129,7 @@ static bool has_cut_link(const struct claim *claim)
 
 static bool has_queen_down(const struct claim *claim)
 {
-    EACH_QUEEN(queen, UINT64_MAX) {
+    EACH_QUEEN(queen, truth.listed) {
         if (!truth_at(queen, claim->time_us)->is_up)
             return true;
     }
@@ -119,20 +142,23 @@ static bool has_queen_down(const struct claim *claim)
 static int reach_after(const struct claim *claim)
 {
     uint64_t self = TRUTH_BIT(claim->queen);
-    return claim->key == 'K' ? truth_largest_reach(truth_running() & ~self, 0)
-                             : truth_largest_reach(truth_running(), self);
+    return claim->key == 'K' ? truth_largest_reach(running_voters() & ~self, 0)
+                             : truth_largest_reach(running_voters(), self);
 }
 
 static bool leaves_too_few(const struct claim *claim)
 {
-    return reach_after(claim) < truth.needed && (int)claim->numbers[0] < truth.needed &&
-           (int)claim->numbers[0] >= reach_after(claim) && (int)claim->numbers[1] == truth.queen_count;
+    return reach_after(claim) < truth_majority(claim->voters) &&
+           (int)claim->numbers[0] < truth_majority(claim->voters) &&
+           (int)claim->numbers[0] >= reach_after(claim) &&
+           (int)claim->numbers[1] == lanes_size(claim->voters);
 }
 
 static bool leaves_no_majority(const struct claim *claim)
 {
-    return reach_after(claim) < truth.needed && (int)claim->numbers[0] == truth.needed &&
-           (int)claim->numbers[1] == truth.queen_count;
+    return reach_after(claim) < truth_majority(claim->voters) &&
+           (int)claim->numbers[0] == truth_majority(claim->voters) &&
+           (int)claim->numbers[1] == lanes_size(claim->voters);
 }
 
 static bool is_replaceable_leader(const struct claim *claim)
@@ -165,6 +191,9 @@ static const struct claim_rule question_rules[] = {
 void claims_check_screen(const char *screen, int key, int queen)
 {
     struct claim claim = {.time_us = truth.now_us, .key = key, .queen = queen, .context = screen};
+    if (!find_configuration())
+        return;
+    claim.voters = find_configuration()->voters;
     for (const char *word = screen; *word; word += strcspn(word, " \n"), word += strspn(word, " \n")) {
         char line[128];
         snprintf(line, sizeof line, "%.*s", (int)strcspn(word, "\n"), word);
@@ -172,6 +201,6 @@ void claims_check_screen(const char *screen, int key, int queen)
         claims_judge(key ? question_rules : screen_rules, &claim);
     }
     claim.text = "no warning";
-    if (key && survives(0) && reach_after(&claim) < truth.needed)
+    if (key && survives(&claim, 0) && reach_after(&claim) < truth_majority(claim.voters))
         claims_count("a question warns of the loss of the majority", strstr(screen, "No majority"), &claim);
 }

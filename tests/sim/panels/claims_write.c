@@ -31,8 +31,8 @@ static int counted_in(const struct claim *claim, const struct truth_state *state
 {
     if (state->role != RAFT_LEADER || state->term != write_of(claim)->term)
         return 0;
-    int copies = has_entry(claim, state->on_disk);
-    EACH_QUEEN(queen, UINT64_MAX)
+    int copies = has_entry(claim, state->on_disk) && state->voters & TRUTH_BIT(write_of(claim)->author);
+    EACH_QUEEN(queen, state->voters)
         copies += state->match[queen] >= write_of(claim)->index;
     return copies;
 }
@@ -90,7 +90,7 @@ static bool is_not_acknowledged(const struct claim *claim)
 
 static bool had_no_majority(const struct claim *claim)
 {
-    return counted_by(claim, truth.now_us) < truth.needed && is_not_acknowledged(claim) &&
+    return counted_by(claim, truth.now_us) < truth_majority(claim->voters) && is_not_acknowledged(claim) &&
            has_no_effect(claim);
 }
 
@@ -121,7 +121,7 @@ static bool is_sent(const struct claim *claim)
     EACH_QUEEN(queen, claim->actors) {
         if (!has_carried_entry(claim, claim_queen(claim->names[0]), queen, false))
             return false;
-        if (claim->row->receivers & TRUTH_BIT(queen) &&
+        if (claim->receivers & TRUTH_BIT(queen) &&
             !has_carried_entry(claim, claim_queen(claim->names[0]), queen, true))
             return false;
     }
@@ -131,7 +131,7 @@ static bool is_sent(const struct claim *claim)
 static bool is_unconfirmed(const struct claim *claim)
 {
     const struct truth_state *leader = truth_at(claim_queen(claim->names[0]), claim->time_us);
-    EACH_QUEEN(queen, UINT64_MAX) {
+    EACH_QUEEN(queen, claim->voters) {
         if (leader->match[queen] >= write_of(claim)->index)
             return false;
     }
@@ -144,13 +144,14 @@ static bool is_right_count(const struct claim *claim, uint64_t copies)
     const struct truth_write *write = write_of(claim);
     bool is_waiting =
         write->committed_us > claim->time_us && truth_at(write->author, claim->time_us)->role == RAFT_LEADER;
-    return (int)copies <= lanes_size(stored_by(claim)) && !(is_waiting && (int)copies >= truth.needed);
+    return (int)copies <= lanes_size(stored_by(claim)) &&
+           !(is_waiting && (int)copies >= truth_majority(claim->voters));
 }
 
 static bool is_counted(const struct claim *claim)
 {
     return !(claim->names[0] & ~stored_by(claim)) && is_right_count(claim, claim->numbers[0]) &&
-           (int)claim->numbers[1] == truth.queen_count;
+           (int)claim->numbers[1] == lanes_size(claim->voters);
 }
 
 /* Copies of an entry of an earlier term commit nothing, so a row that counts towards the commit must be about
@@ -158,7 +159,7 @@ static bool is_counted(const struct claim *claim)
 static bool is_stored(const struct claim *claim)
 {
     const struct truth_write *write = write_of(claim);
-    EACH_QUEEN(leader, claim->row->receivers) {
+    EACH_QUEEN(leader, claim->receivers) {
         const struct truth_state *state = truth_at(leader, claim->time_us - 1);
         if (state->term != write->term && write->committed_us >= claim->time_us)
             return false;
@@ -171,9 +172,10 @@ static bool is_stored(const struct claim *claim)
 static bool is_committed_by_count(const struct claim *claim)
 {
     const struct truth_state *commit = commit_by(claim, claim_queen(claim->actors));
-    return commit && commit->term == write_of(claim)->term && (int)claim->numbers[0] >= truth.needed &&
+    return commit && commit->term == write_of(claim)->term &&
+           (int)claim->numbers[0] >= truth_majority(claim->voters) &&
            (int)claim->numbers[0] <= lanes_size(stored_by(claim)) &&
-           (int)claim->numbers[1] == truth.queen_count;
+           (int)claim->numbers[1] == lanes_size(claim->voters);
 }
 
 static bool is_committed_in_own_term(const struct claim *claim)
@@ -214,7 +216,8 @@ static bool is_elected(const struct claim *claim)
 /* The leader that the sentence names after the follower, or else the one to which its arrow points. */
 static int leader_of(const struct claim *claim)
 {
-    return claim_queen(claim->row ? claim->row->receivers : claim->names[1]);
+    uint64_t leader = claim->row ? claim->receivers : claim->names[1];
+    return claim_queen(leader ? leader : claim->names[0]); /* without a leader, the claim is false */
 }
 
 /* True if the leader has had this next index for the follower by the time of the claim. */
@@ -312,7 +315,7 @@ static bool is_waiting(const struct claim *claim)
     return write->committed_us > polled_us - CLAIM_TURN_US && write->overruled_us > polled_us &&
            truth_at(write->author, claim->time_us)->is_up &&
            (int)claim->numbers[1] == counted_in(claim, truth_at(write->author, polled_us)) &&
-           (int)claim->numbers[2] == truth.queen_count;
+           (int)claim->numbers[2] == lanes_size(claim->voters);
 }
 
 static const struct claim_rule title_rules[] = {
@@ -330,14 +333,46 @@ static const struct claim_rule title_rules[] = {
 static void check_labels(const struct claim *claim, const struct write_step *step)
 {
     uint64_t holders = 0;
-    EACH_QUEEN(queen, step->holders)
+    EACH_QUEEN(queen, claim_queens_of(claim, step->holders))
         for (const struct truth_state *state = truth_at(queen, truth.now_us);
              state->time_us >= write_of(claim)->sent_us; state--)
             if (has_entry(claim, state->in_log) || state->time_us == write_of(claim)->appended_us)
                 holders |= TRUTH_BIT(queen);
-    claims_count("the queens that have got the entry", holders == step->holders, claim);
+    claims_count("the queens that have got the entry", holders == claim_queens_of(claim, step->holders),
+                 claim);
     if (step->informed)
         claims_count("the queens that know of the commit", is_committed(claim), claim);
+}
+
+/* The voters of the queen that has committed most at this time. */
+static uint64_t voters_of_cluster(int64_t time_us)
+{
+    const struct truth_state *best = truth_at(1, time_us);
+    EACH_QUEEN(queen, UINT64_MAX) {
+        const struct truth_state *state = truth_at(queen, time_us);
+        while (!state->is_up && state > truth.queens[queen].states)
+            state--;
+        if (state->commit >= best->commit && state->voters)
+            best = state;
+    }
+    return best->voters;
+}
+
+/* Beside the voters, the queens that the client asks and later leaders may have a lane. */
+static void check_lanes(const struct claim *claim, const struct write_diagram *write)
+{
+    uint64_t others = TRUTH_BIT(write_of(claim)->author);
+    if (!write->members.voters) /* then it cannot tell learners from voters */
+        others |= truth_at(write_of(claim)->author, write_of(claim)->appended_us)->members;
+    for (const struct write_step *step = write->steps; step < write->steps + write->count; step++)
+        if (step->kind == WRITE_REQUEST || step->kind == WRITE_REDIRECT)
+            others |= claim_queens_of(claim, step->actors);
+    EACH_QUEEN(queen, UINT64_MAX)
+        EACH_STATE(state, queen) {
+            if (state->role == RAFT_LEADER && state->term > write_of(claim)->term)
+                others |= TRUTH_BIT(queen);
+        }
+    claims_check_lanes(claim, write->members, others, write_step(write, WRITE_APPEND));
 }
 
 void claims_check_write(const struct write_diagram *write)
@@ -347,12 +382,19 @@ void claims_check_write(const struct write_diagram *write)
                           .value = write->value,
                           .diagram = &write->lanes,
                           .context = write->title};
+    const struct truth_write *fate = write_of(&claim);
+    if (fate->index)
+        claim.voters = truth_at(fate->author, fate->appended_us)->voters;
+    else
+        claim.voters = voters_of_cluster(fate->sent_us);
+    if (write->index)
+        check_lanes(&claim, write);
     if (!claims_judge(title_rules, &claim))
         claims_count("the title has a judge", false, &claim);
     for (int i = 0; i < write->count; i++) {
         const struct write_step *step = &write->steps[i];
         claim.row = &write->lanes.rows[i];
-        claim.actors = step->actors;
+        claim.actors = claim_queens_of(&claim, step->actors);
         claim.time_us = step->time_us;
         if (step->kind == WRITE_FAULT) /* one before the request has no time in the diagram */
             claim.time_us = step->event->time_us;
@@ -387,11 +429,27 @@ static bool has_succeeded(const struct claim *claim)
     return false;
 }
 
+/* A stop that comes after the candidacy has not caused the election. Only the winner reports its candidacy. */
+static bool has_followed_stop(const struct claim *claim)
+{
+    bool is_known = claim_is_reported(claim, claim_queen(claim->names[0]), claim->time_us);
+    return has_succeeded(claim) &&
+           (!is_known || claim_is_stopped_in_time(claim_queen(claim->names[1]), claim->numbers[0]));
+}
+
+static bool has_followed_removal(const struct claim *claim)
+{
+    const struct truth_state *winner = truth_at(claim_queen(claim->names[0]), claim->time_us - 1);
+    return has_succeeded(claim) && !(winner->members & claim->names[1]);
+}
+
 static const struct claim_rule event_rules[] = {
+    {"@ became leader of term %, % ms after @ was (stopped|killed|paused)", has_followed_stop},
     {"@ has caught up with @ to match index %", has_caught_up},
     {"@ rejects the entries of @: next index %", is_rejected},
     {"@ answers; @ guesses next index %", is_guess},
     {"@ drops (entry|entries) % *", is_never_committed},
+    {"@ became leader of term %, as @ was removed", has_followed_removal},
     {"@ became leader of term %, % ms after @ *", has_succeeded},
     {"@ became leader of term %*", is_elected},
     {0},

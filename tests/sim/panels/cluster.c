@@ -15,9 +15,9 @@
 
 static struct {
     struct world *world;
-    bool is_released;
     struct hive_cluster_file file;
-    struct hive_cluster_file_node nodes[SIM_NODES];
+    /* All queens by their numbers, and those of them that the file lists. */
+    struct hive_cluster_file_node nodes[SIM_NODES], listed[SIM_NODES];
     struct hive_event events[LAUNCHER_EVENTS];
     uint64_t event_number;
 } cluster;
@@ -43,30 +43,40 @@ static void set_state(int queen, enum hive_node_state state)
     listed->process.started_at = has_process;
 }
 
-void cluster_begin(struct world *world, bool is_released)
+void cluster_begin(struct world *world)
 {
     memset(&cluster, 0, sizeof cluster);
     cluster.world = world;
-    cluster.is_released = is_released;
     cluster.file = (struct hive_cluster_file){.name = "sim",
-                                              .nodes = cluster.nodes,
-                                              .node_count = world->config.founders,
+                                              .nodes = cluster.listed,
                                               .events = cluster.events,
                                               .has_events = true,
                                               .can_fault = true};
-    for (int queen = 1; queen <= (int)world->config.founders; queen++) {
+    EACH_QUEEN(queen, UINT64_MAX) {
         struct hive_cluster_file_node *listed = &cluster.nodes[queen - 1];
         world->nodes[queen].clock = (struct sim_clock){.rate_ppm = 1000000, .unix_ms = TRUTH_EPOCH_US / 1000};
         *listed = (struct hive_cluster_file_node){.role = HIVE_ROLE_QUEEN, .starts = 1};
         snprintf(listed->name, sizeof listed->name, "q%d", queen);
         memcpy(listed->address, world->nodes[queen].address, sizeof listed->address);
         set_state(queen, HIVE_NODE_RUNNING);
+        if (queen <= (int)world->config.founders)
+            truth.listed |= TRUTH_BIT(queen);
     }
 }
 
 const struct hive_cluster_file *cluster_file(void)
 {
+    cluster.file.node_count = 0;
+    EACH_QUEEN(queen, truth.listed)
+        cluster.listed[cluster.file.node_count++] = cluster.nodes[queen - 1];
     return &cluster.file;
+}
+
+static void send_pace(struct node *node)
+{
+    loop_enter(node);
+    queen_slow_down(node->queen, cluster.file.slow ? cluster.file.slow : 1, false);
+    loop_continue(node);
 }
 
 void cluster_control(int queen, enum hive_event_kind kind)
@@ -74,6 +84,8 @@ void cluster_control(int queen, enum hive_event_kind kind)
     struct node *node = &cluster.world->nodes[queen];
     struct hive_event event = {.kind = kind};
     snprintf(event.node, sizeof event.node, "q%d", queen);
+    if (truth.release == TRUTH_CURRENT)
+        memcpy(EVENT_ADDRESS(&event), node->address, sizeof event.peer - 1);
     add_event(event);
     if (kind == HIVE_EVENT_RUN) {
         cluster.nodes[queen - 1].starts++;
@@ -94,6 +106,63 @@ void cluster_control(int queen, enum hive_event_kind kind)
         set_state(queen, kind == HIVE_EVENT_DIED ? HIVE_NODE_DEAD : HIVE_NODE_STOPPED);
     }
     truth_record(cluster.world);
+    if (kind == HIVE_EVENT_RUN || kind == HIVE_EVENT_RESUMED)
+        send_pace(node);
+}
+
+static void end_process(int queen)
+{
+    const struct node *node = &cluster.world->nodes[queen];
+    if (node->state == NODE_UP)
+        cluster_control(queen, node->is_paused ? HIVE_EVENT_KILLED : HIVE_EVENT_TERMINATED);
+}
+
+/* Starts the queen with an empty disk. */
+static void start_anew(int queen, bool is_learner)
+{
+    struct node *node = &cluster.world->nodes[queen];
+    int64_t start_us = cluster.world->now_us + 100; /* the truth has one state for each moment */
+    while (world_step(cluster.world, start_us))
+        continue;
+    if (node->id)
+        node_wipe(node);
+    node->wants_to_join = true;
+    node->is_learner = is_learner;
+    cluster_control(queen, HIVE_EVENT_RUN);
+}
+
+void cluster_add(int queen, bool is_learner)
+{
+    truth.listed |= TRUTH_BIT(queen);
+    start_anew(queen, is_learner);
+}
+
+void cluster_remove(int queen)
+{
+    end_process(queen);
+    truth.listed &= ~TRUTH_BIT(queen);
+    struct hive_event healed = {.kind = HIVE_EVENT_HEALED};
+    snprintf(healed.node, sizeof healed.node, "q%d", queen);
+    if (truth_at(queen, truth.now_us)->cuts)
+        add_event(healed);
+    EACH_QUEEN(other, UINT64_MAX) /* the launcher forgets the faults of its links */
+        cluster.world->cut[queen][other] = cluster.world->cut[other][queen] = 0;
+    truth_record(cluster.world);
+}
+
+void cluster_wipe(int queen)
+{
+    end_process(queen);
+    start_anew(queen, false);
+}
+
+void cluster_slow_down(int factor)
+{
+    add_event((struct hive_event){.kind = HIVE_EVENT_SLOWED, .to = (uint64_t)factor});
+    cluster.file.slow = factor;
+    truth.slow_motion_us = cluster.world->slow_motion_us = HIVE_SLOW_MESSAGE_MS * MS * factor;
+    EACH_QUEEN(queen, truth_running())
+        send_pace(&cluster.world->nodes[queen]);
 }
 
 static void list_names(uint64_t queens, char names[HIVE_EVENT_NODES_BYTES])
@@ -107,6 +176,8 @@ static void list_names(uint64_t queens, char names[HIVE_EVENT_NODES_BYTES])
 void cluster_cut(uint64_t one, uint64_t other)
 {
     struct hive_event event = {.kind = HIVE_EVENT_CUT};
+    one &= truth.listed;
+    other &= truth.listed;
     list_names(one, event.node);
     list_names(other, event.peer);
     if (!event.node[0] || !event.peer[0])
@@ -150,11 +221,11 @@ static void add_lists(const struct node *node, const struct queen_status *status
     }
     for (size_t i = 0; i < status->peer_count; i++) {
         struct hive_peer_health *peer = &health->peers[health->peer_count++];
-        *peer = (struct hive_peer_health){.kind = "voter",
-                                          .has_progress = status->role == RAFT_LEADER,
+        *peer = (struct hive_peer_health){.has_progress = status->role == RAFT_LEADER,
                                           .match = status->peers[i].match,
                                           .next = status->peers[i].next,
                                           .last_ack_ms = status->peers[i].last_ack_ms};
+        snprintf(peer->kind, sizeof peer->kind, "%s", raft_member_kind_names[status->peers[i].kind]);
         memcpy(peer->address, status->peers[i].address, sizeof peer->address);
     }
     EACH_QUEEN(other, truth_at((int)node->number, truth.now_us)->cuts) {
@@ -166,6 +237,10 @@ static void add_lists(const struct node *node, const struct queen_status *status
 
 void cluster_health(int queen, struct hive_health *health)
 {
+    static const char *const standings[] = {[RAFT_STATUS_NONE] = "none",
+                                            [RAFT_STATUS_LEARNER] = "learner",
+                                            [RAFT_STATUS_VOTER] = "voter",
+                                            [RAFT_STATUS_REMOVED] = "removed"};
     static struct queen_status status;
     struct node *node = &cluster.world->nodes[queen];
     const struct trace *events = queen_trace(node->queen);
@@ -182,7 +257,7 @@ void cluster_health(int queen, struct hive_health *health)
         .reason_code = (int)status.reason_code,
         .term = status.term,
         .durable_term = status.durable_term,
-        .standing = "voter",
+        .slow = cluster.file.slow,
         .last_heartbeat_ms = status.last_heartbeat_ms,
         .log_first = status.first,
         .log_last = status.last,
@@ -199,30 +274,35 @@ void cluster_health(int queen, struct hive_health *health)
     memcpy(health->leader, status.leader, sizeof health->leader);
     memcpy(health->voted_for, status.voted_for, sizeof health->voted_for);
     snprintf(health->reason, sizeof health->reason, "%.*s", (int)sizeof health->reason - 1, status.reason);
+    snprintf(health->standing, sizeof health->standing, "%s", standings[status.standing]);
     add_lists(node, &status, health);
+}
+
+/* Makes the event what an older release would report. Returns false if that release has no such event. */
+static bool make_old(const struct node *node, const struct trace_event *event, struct hive_event *item)
+{
+    if (!raft_configuration_find(raft_configuration(replica_raft(node->replica)), event->peer))
+        item->peer[0] = '\0';
+    if (event->kind == HIVE_EVENT_CANDIDATE || event->kind == HIVE_EVENT_PRE_VOTE)
+        EVENT_LEADER_IS_REMOVED(item) = 0;
+    if (truth.release == TRUTH_1_4 && event->kind == HIVE_EVENT_STORED && event->peer == node->id)
+        return false;
+    return event->kind != HIVE_EVENT_VOTERS;
 }
 
 size_t cluster_events(int queen, uint64_t after, struct hive_event events[CLUSTER_EVENTS])
 {
     const struct node *node = &cluster.world->nodes[queen];
+    const struct trace *trace = queen_trace(node->queen);
     const struct trace_event *event;
     size_t count = 0;
-    while ((event = trace_next_event(queen_trace(node->queen), after, &after))) {
-        if (cluster.is_released && event->kind == HIVE_EVENT_STORED && event->peer == node->id)
-            continue;
-        struct hive_event *item = &events[count++];
-        *item = (struct hive_event){.number = after,
-                                    .time_us = TRUTH_EPOCH_US + event->time_us,
-                                    .kind = event->kind,
-                                    .term = event->term,
-                                    .from = event->from,
-                                    .to = event->to,
-                                    .voters = event->voters,
-                                    .reason_code = (int)event->reason_code};
-        list_names(TRUTH_BIT(queen), item->node);
-        if (event->peer)
-            list_names(TRUTH_BIT(world_node_of(cluster.world, event->peer)->number), item->peer);
-        snprintf(item->reason, sizeof item->reason, "%s", event->reason ? event->reason : "");
+    while ((event = trace_next_event(trace, after, &after))) {
+        struct hive_event *item = &events[count];
+        trace_export_event(trace, event, after, item);
+        item->time_us += TRUTH_EPOCH_US;
+        memcpy(item->node, node->address, sizeof item->node - 1);
+        if (truth.release == TRUTH_CURRENT || make_old(node, event, item))
+            count++;
     }
     return count;
 }

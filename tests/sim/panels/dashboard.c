@@ -10,6 +10,8 @@
 #include "views/layout.h"
 
 #define FEW_ROWS 8 /* of a panel on a small screen */
+#define STORY_POLLS                                                                                          \
+    4 /* on average, the sentences of `launcher events` are judged after one of this many polls */
 
 static struct model model;
 static struct ui ui;
@@ -18,6 +20,14 @@ static struct hive_event events[CLUSTER_EVENTS];
 static void set_time(void)
 {
     model_set_time(&model, (truth.now_us - TRUTH_EPOCH_US) / 1000, truth.now_us / 1000);
+}
+
+/* The node of the queen in the model, or NULL if the queen is not listed there. */
+static struct node *node_of(int queen)
+{
+    char name[HIVE_NAME_BYTES];
+    snprintf(name, sizeof name, "q%d", queen);
+    return model_node_named(&model, name);
 }
 
 void dashboard_begin(void)
@@ -32,25 +42,27 @@ void dashboard_add_event(int queen, enum hive_event_kind kind, uint64_t value, u
     struct hive_event event = {.time_us = truth.now_us, .kind = kind, .from = value, .to = to};
     snprintf(event.node, sizeof event.node, "q%d", queen);
     set_time();
-    model_take_story(&model, model.nodes[queen - 1], &event, 1);
+    model_take_cluster_file(&model, cluster_file());
+    if (node_of(queen))
+        model_take_story(&model, node_of(queen), &event, 1);
 }
 
 static void poll_queens(void)
 {
     set_time();
     model_take_cluster_file(&model, cluster_file());
-    EACH_QUEEN(queen, UINT64_MAX) {
+    EACH_QUEEN(queen, truth.listed) {
         const struct truth_state *state = truth_at(queen, truth.now_us);
-        if (state->is_paused != model.nodes[queen - 1]->is_stopped)
-            model_take_stopped(&model, model.nodes[queen - 1], state->is_paused);
+        if (state->is_paused != node_of(queen)->is_stopped)
+            model_take_stopped(&model, node_of(queen), state->is_paused);
     }
     EACH_QUEEN(queen, truth_running()) {
         struct health_report report = {0};
         cluster_health(queen, &report.health);
-        model_take_health(&model, model.nodes[queen - 1], &report, 100);
+        model_take_health(&model, node_of(queen), &report, 100);
     }
     EACH_QUEEN(queen, truth_running()) {
-        struct node *node = model.nodes[queen - 1];
+        struct node *node = node_of(queen);
         if (node->events_process != hive_health_process(&node->health))
             node->events_taken = 0;
         node->events_process = hive_health_process(&node->health);
@@ -71,20 +83,22 @@ static void check_launcher_why(const struct election *shown)
     EACH_QUEEN(queen, truth_running()) {
         size_t count = cluster_events(queen, 0, events);
         for (size_t i = 0; i < count; i++)
-            if (events[i].kind < HIVE_EVENT_KINDS)
-                hive_story_add(&story, &events[i]);
+            story_add_of_queen(&story, cluster_file(), &events[i]);
     }
     while (hive_story_add_lost_leader(&story, true) || hive_story_settle(&story))
         continue;
+    int64_t settled_us = election_settled_us(truth.now_us, cluster_file()->slow);
+    if (model.now_ms % STORY_POLLS == 0)
+        claims_check_story(&story, settled_us);
     const struct hive_event *outcome = hive_story_election(&story, shown->term);
-    EACH_QUEEN(queen, UINT64_MAX)
-        lanes_lane(&election.lanes, model.nodes[queen - 1]->name);
+    EACH_QUEEN(queen, truth.listed)
+        lanes_lane(&election.lanes, node_of(queen)->name);
     if (outcome)
-        election_find(&election, &story, outcome, election_settled_us(truth.now_us, 0));
+        election_find(&election, &story, outcome, settled_us);
     if (election.count > 1) {
         election_condense(&election, INT32_MAX);
         election_draw(&election);
-        claims_check_election(&election, true);
+        claims_check_election(&election, true, true);
         claims_compare_durations(shown, &election);
     }
     election_finish(&election);
@@ -102,7 +116,7 @@ static void check_panel(int rows)
     } else if (last.election.count) {
         election_condense(&last.election, rows);
         election_draw(&last.election);
-        claims_check_election(&last.election, false);
+        claims_check_election(&last.election, false, rows > FEW_ROWS);
         if (rows > FEW_ROWS)
             check_launcher_why(&last.election);
     }
@@ -119,14 +133,14 @@ static void check_screen(int key, int queen)
     ui_init(&ui, all_screens, 500);
     /* The tips depend on what the user has tried. */
     ui.has_tried[ACTION_KILL] = ui.has_tried[ACTION_PARTITION] = model.now_ms % 2;
-    for (int presses = 0; presses <= 2 * truth.queen_count; presses++) {
+    for (int presses = 0; presses <= 2 * TRUTH_QUEENS; presses++) {
         render(&model, &ui, 160, 45, false, &cells);
         cells_finish(&cells);
         const struct node *selected = ui_selected(&ui, &model);
-        if (!key || selected == model.nodes[queen - 1])
+        if (!key || selected == node_of(queen))
             break;
         input_key(&ui, &model,
-                  selected && strcmp(selected->name, model.nodes[queen - 1]->name) > 0 ? KEYS_UP : KEYS_DOWN);
+                  selected && strcmp(selected->name, node_of(queen)->name) > 0 ? KEYS_UP : KEYS_DOWN);
     }
     if (key)
         input_key(&ui, &model, key);
@@ -145,7 +159,7 @@ void dashboard_poll(bool is_settled)
     check_panel(FEW_ROWS);
     if (!is_settled)
         return;
-    int queen = 1 + (int)(model.now_ms % truth.queen_count);
+    int queen = 1 + (int)(model.now_ms % TRUTH_QUEENS);
     check_screen(0, 0);
     if (truth_running() & TRUTH_BIT(queen))
         check_screen(model.now_ms / 10 % 2 ? 'K' : '|', queen);

@@ -60,6 +60,21 @@ static bool has_write(const struct shadow_log *log, const struct truth_write *wr
     return shadow_term(log, write->index) == write->term;
 }
 
+static void read_members(struct world *world, const struct raft *raft, struct truth_state *state)
+{
+    const struct raft_configuration *configuration = raft_configuration(raft);
+    for (size_t i = 0; i < configuration->count; i++) {
+        const struct raft_member *member = &configuration->members[i];
+        uint64_t queen = TRUTH_BIT(world_node_of(world, member->id)->number);
+        state->members |= queen;
+        if (member->kind != RAFT_MEMBER_VOTER)
+            continue;
+        state->voters |= queen;
+        if (!world_is_wiped(world, member->id))
+            state->intact_voters |= queen;
+    }
+}
+
 static void read_raft(struct node *node, struct truth_state *state)
 {
     const struct raft *raft = replica_raft(node->replica);
@@ -70,6 +85,7 @@ static void read_raft(struct node *node, struct truth_state *state)
     state->leader = number_of(node->world, raft_leader(raft));
     state->last = raft_last_index(raft);
     state->commit = raft_commit_index(raft);
+    read_members(node->world, raft, state);
     const struct truth_state *before = truth_at((int)node->number, truth.now_us);
     if (state->role != RAFT_LEADER && before->role != RAFT_LEADER) /* it may have stepped down in this step */
         return;
@@ -104,7 +120,7 @@ static void record_state(struct node *node)
     state.is_up = node->state == NODE_UP && node->replica;
     state.is_paused = node->is_paused;
     state.is_stopping = node->world->stopping == node;
-    for (int other = 1; other <= truth.queen_count; other++)
+    for (int other = 1; other <= TRUTH_QUEENS; other++)
         if (node->world->cut[node->number][other])
             state.cuts |= TRUTH_BIT(other);
     if (state.is_up)
@@ -122,8 +138,20 @@ static void record_state(struct node *node)
     memcpy(&queen->states[queen->count++], &state, sizeof state);
 }
 
+static void record_request(const struct node *node, raft_term term)
+{
+    struct truth_queen *queen = &truth.queens[node->number];
+    struct truth_state state = {0};
+    read_members(node->world, replica_raft(node->replica), &state);
+    ARRAY_RESERVE(queen->requests, queen->request_count, queen->request_capacity);
+    queen->requests[queen->request_count++] = (struct truth_request){
+        .time_us = TRUTH_EPOCH_US + node->world->now_us, .term = term, .voters = state.voters};
+}
+
 static void record_message(const struct world *world, const struct packet *packet, bool has_arrived)
 {
+    if (packet->message.type == RAFT_REQUEST_VOTE && !has_arrived)
+        record_request(&world->nodes[packet->from], packet->message.term);
     struct truth_link *link = &truth.links[packet->from][packet->to];
     ARRAY_RESERVE(link->messages, link->count, link->capacity);
     link->messages[link->count++] = (struct truth_message){
@@ -136,19 +164,12 @@ void truth_record(struct world *world)
         record_state(&world->nodes[queen]);
 }
 
-static void record_step(struct node *node)
+void truth_begin(struct world *world, enum truth_release release)
 {
-    if ((int)node->number <= truth.queen_count)
-        record_state(node);
-}
-
-void truth_begin(struct world *world)
-{
-    static const struct world_witness witness = {.stepped = record_step, .packet = record_message};
+    static const struct world_witness witness = {.stepped = record_state, .packet = record_message};
     truth = (struct truth){
         .seed = world->seed,
-        .queen_count = (int)world->config.founders,
-        .needed = (int)world->config.founders / 2 + 1,
+        .release = release,
         .election_timeout_us = world->config.raft.election_timeout_min_ms * MS,
     };
     for (int value = 0; value < TRUTH_WRITES; value++)
@@ -161,6 +182,7 @@ void truth_finish(void)
 {
     EACH_QUEEN(queen, UINT64_MAX) {
         free(truth.queens[queen].states);
+        free(truth.queens[queen].requests);
         EACH_QUEEN(other, UINT64_MAX)
             free(truth.links[queen][other].messages);
     }
@@ -215,6 +237,20 @@ uint64_t truth_candidates(raft_term term)
                 candidates |= TRUTH_BIT(queen);
         }
     return candidates;
+}
+
+bool truth_has_run(int queen, int64_t time_us)
+{
+    EACH_STATE(state, queen) {
+        if (state->is_up)
+            return state->time_us <= time_us;
+    }
+    return false;
+}
+
+int truth_majority(uint64_t voters)
+{
+    return __builtin_popcountll(voters) / 2 + 1;
 }
 
 uint64_t truth_running(void)

@@ -1,6 +1,6 @@
 /* What really happened in a simulated cluster: the state and the disk of each queen at each moment, every
  * message, and the fate of each write of the user. It is taken from the simulator, and never from the events
- * that queens report. Queens are numbered from 1, and bit 0 of a set stands for q1, as in a diagram. Times
+ * that queens report. Queens are numbered from 1, and bit 0 of a set stands for q1. Times
  * are Unix times in microseconds. */
 #ifndef SIM_PANELS_TRUTH_H
 #define SIM_PANELS_TRUTH_H
@@ -26,6 +26,10 @@ struct truth_state {
     uint64_t in_log, on_disk;
     /* The queens to which its links are cut. */
     uint64_t cuts;
+    /* The voters of its newest configuration, and those of them whose disks have not been wiped since. */
+    uint64_t voters, intact_voters;
+    /* All members of that configuration. */
+    uint64_t members;
     /* Of a leader, by the number of the peer. */
     raft_index next[TRUTH_QUEENS + 1], match[TRUTH_QUEENS + 1];
 };
@@ -50,9 +54,18 @@ struct truth_write {
     bool is_acknowledged;
 };
 
+/* A queen has asked for votes or pre-votes in a term, and had these voters then. */
+struct truth_request {
+    int64_t time_us;
+    raft_term term;
+    uint64_t voters;
+};
+
 struct truth_queen {
     struct truth_state *states;
     size_t count, capacity;
+    struct truth_request *requests;
+    size_t request_count, request_capacity;
     /* When the dashboard last got its events. */
     int64_t polled_us;
 };
@@ -62,10 +75,17 @@ struct truth_link {
     size_t count, capacity;
 };
 
+/* The release whose events the queens and the launcher report. */
+enum truth_release { TRUTH_CURRENT, TRUTH_1_5, TRUTH_1_4 };
+
 struct truth {
     uint64_t seed;
-    int queen_count, needed;
+    /* The queens that the launcher lists now, and how the cluster reports what happens. */
+    uint64_t listed;
+    enum truth_release release;
     int64_t now_us, election_timeout_us;
+    /* The time that slow motion adds to each message now. */
+    int64_t slow_motion_us;
     struct truth_queen queens[TRUTH_QUEENS + 1];
     /* By sender and receiver. */
     struct truth_link links[TRUTH_QUEENS + 1][TRUTH_QUEENS + 1];
@@ -76,7 +96,7 @@ extern struct truth truth;
 
 /* Loops over the queens of a set, the states of a queen, and the messages from one queen to another. */
 #define EACH_QUEEN(queen, set)                                                                               \
-    for (int queen = 1; queen <= truth.queen_count; queen++)                                                 \
+    for (int queen = 1; queen <= TRUTH_QUEENS; queen++)                                                      \
         if ((set)&TRUTH_BIT(queen))
 #define EACH_STATE(state, queen)                                                                             \
     for (const struct truth_state *state = truth.queens[queen].states;                                       \
@@ -89,7 +109,7 @@ extern struct truth truth;
 struct world;
 
 /* Records what happens in the world from now on, until truth_finish. */
-void truth_begin(struct world *world);
+void truth_begin(struct world *world, enum truth_release release);
 void truth_finish(void);
 
 /* Records the states of all queens, after a change from outside such as a fault. */
@@ -106,6 +126,12 @@ uint64_t truth_voters(int candidate, raft_term term, int64_t time_us);
 
 /* The queens that were candidates in the term. */
 uint64_t truth_candidates(raft_term term);
+
+/* True if the queen has been up at some moment until this time. */
+bool truth_has_run(int queen, int64_t time_us);
+
+/* The size of a majority of these voters. */
+int truth_majority(uint64_t voters);
 
 /* The queens that run, and are not paused. */
 uint64_t truth_running(void);

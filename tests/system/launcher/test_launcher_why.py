@@ -50,6 +50,25 @@ def test_an_election_is_explained_by_what_happened_to_the_leader(state):
         await_(lambda: f"{old} follows {new}" in state.order("events"), f"{old} follows {new}")  # noqa: B023
 
 
+def test_an_election_keeps_the_members_of_its_time(state):
+    state.cluster(3)
+    old = leader(state)
+    state.order("remove", old)
+    new = await_(lambda: leader(state) != old and leader(state), "the next leader")
+    term = str(json.loads(state.order("why", "--json"))["events"][-1]["term"])
+    voter = next(queen for queen in ("q1", "q2", "q3") if queen not in (old, new))
+    state.order("add", "queen", "2")
+    state.order("remove", voter)
+
+    text = state.order("why", term)
+    assert text.splitlines()[2].split() == ["q1", "q2", "q3"]
+    assert f"{voter} votes for {new}" in text and f"{new} has 2 of 2 needed votes" in text
+    # The old leader may be stopped before its handover has arrived.
+    assert re.search(f"{old}(, the leader,)? was removed, and (hands over|stops)", text)
+    assert re.search(f"{old}(, which was removed|.* after its removal)", state.order("events"))
+    assert all(event["text"] for event in json.loads(state.order("events", "--json"))["events"])
+
+
 def cut_off_a_follower(state, elected):
     """Until it asks for votes in vain."""
     lonely = next(queen for queen in ("q1", "q2", "q3") if queen != elected)

@@ -91,5 +91,6 @@ def test_what_hivetop_shows_is_what_the_simulated_queens_did():
     assert done.returncode == 0, done.stdout + done.stderr
     # The report lists the claims that were checked. If one of these is missing, its sentence has changed.
     for claim in ("it on disk", "commits its own entry", "has caught up with", "agree on the duration", "{ stops once",
-                  "queens %/%", "leader @, term", "the cluster survives", "No majority will be left"):
+                  "queens %/%", "leader @, term", "the cluster survives", "No majority will be left",
+                  "each voter has a lane", "a win has the needed votes", "a removal is drawn as the cause"):
         assert claim in done.stdout

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/story.h"
 #include "hive/memory.h"
 #include "hive/splitmix.h"
 #include "lib/unit.h"
@@ -378,4 +379,88 @@ TEST(at_no_height_does_condensing_change_who_acted_the_side_of_the_win_or_a_coun
         election_finish(&whole);
     }
     assert_true(shared > 1000);
+}
+
+/* ---- changes of the members ---- */
+
+/* Adds a candidacy for term 2, as a queen with that many voters reports it. `names` is NULL for an older release. */
+static void add_candidacy(int node, int voters, const char *names)
+{
+    ADD(7, node, CANDIDATE, 0, 2);
+    story.items[story.count - 1].voters = voters;
+    if (!names)
+        return;
+    ADD(7, node, VOTERS, 0, 2);
+    snprintf(story.items[story.count - 1].peer, HIVE_EVENT_NODES_BYTES, "%s", names);
+}
+
+TEST(a_queen_that_has_joined_since_has_no_lane)
+{
+    begin();
+    add_candidacy(2, 2, "q1,q2");
+    ADD(8, 1, VOTED, 2, 2);
+    ADD(9, 2, LEADER, 0, 2);
+    ADD(10, 1, FOLLOWS, 2, 2);
+    ADD(900, 3, FOLLOWS, 2, 2);
+    expect(9, "of term 2: q2 won\n"
+              "         q1       q2\n"
+              " 0.0 ms  |<-------C  *o q2 runs in term 2, votes for itself\n"
+              " 1.0 ms  Y------->|  ** q1 votes for q2\n"
+              " 2.0 ms  |<-------#     q2 wins and leads term 2\n");
+}
+
+TEST(a_vote_whose_voter_an_older_release_does_not_name_is_still_counted)
+{
+    begin();
+    add_candidacy(2, 4, NULL);
+    ADD(8, 3, VOTED, 2, 2);
+    ADD(8, 2, GOT_VOTE, 0, 2);
+    ADD(9, 2, LEADER, 0, 2);
+    expect(9, "of term 2: q2 won\n"
+              "         q1  q2  q3 and 1 more\n"
+              " 0.0 ms  |   C-->|  *oo q2 runs in term 2, votes for itself\n"
+              " 1.0 ms  |   |<--Y  **o q3 votes for q2\n"
+              "         |   |   |  *** q2 gets the rest from unknown voters\n"
+              " 2.0 ms  |   #   |      q2 wins and leads term 2\n");
+}
+
+TEST(the_removal_of_a_leader_is_the_cause_of_its_handover_even_if_it_is_stopped_first)
+{
+    begin();
+    ADD(0, 1, TERMINATED, 0, 0);
+    add_candidacy(2, 2, "q2,q3");
+    struct hive_event *candidacy = &story.items[story.count - 2];
+    candidacy->reason_code = HIVE_REASON_TRANSFER;
+    snprintf(candidacy->peer, sizeof candidacy->peer, "q1");
+    EVENT_LEADER_IS_REMOVED(candidacy) = 1;
+    ADD(8, 3, VOTED, 2, 2);
+    ADD(9, 2, LEADER, 0, 2);
+    expect(9, "of term 2: q2 won in 2.0 ms\n"
+              "         q1  q2  q3\n"
+              " 0.0 ms  #-->|   |     q1 was removed, and hands over to q2\n"
+              " 0.0 ms      C-->|  *o q2 runs in term 2, votes for itself\n"
+              " 1.0 ms      |<--Y  ** q3 votes for q2\n"
+              " 2.0 ms      #   |     q2 wins and leads term 2\n");
+}
+
+static const char *name_now(const void *context, const char *address)
+{
+    (void)context;
+    return strcmp(address, "host:2") == 0 ? "q4" : address;
+}
+
+TEST(an_address_has_the_name_of_its_time)
+{
+    static const struct hive_event of_launcher[] = {
+        {.time_us = 20, .kind = HIVE_EVENT_TERMINATED, .node = "q2", .peer = "host:2"},
+        {.time_us = 40, .kind = HIVE_EVENT_RUN, .node = "q4", .peer = "host:2"},
+    };
+    hive_story_finish(&story);
+    hive_story_add(&story, &of_launcher[0]);
+    hive_story_add(&story, &of_launcher[1]);
+    for (int64_t time_us = 10; time_us <= 50; time_us += 20) {
+        struct hive_event event = {.time_us = time_us, .kind = HIVE_EVENT_VOTERS, .peer = "host:1,host:2"};
+        story_use_names(&story, &event, name_now, NULL);
+        assert_string_equal(event.peer, time_us < 40 ? "host:1,q2" : "host:1,q4");
+    }
 }

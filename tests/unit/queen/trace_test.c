@@ -1,6 +1,8 @@
 /* The events of elections that a queen remembers. */
+#include <stdio.h>
 #include <string.h>
 
+#include "client/story.h"
 #include "lib/unit.h"
 #include "queen/trace.h"
 
@@ -45,4 +47,46 @@ TEST(losing_a_leader_again_is_no_repetition)
     add(HIVE_EVENT_PRE_VOTE, 5, 0); /* it still has none */
     add(HIVE_EVENT_PRE_VOTE, 5, 1);
     assert_int_equal(trace.event_count, 3);
+}
+
+/* Fills the configuration with as many voters as a cluster can have, whose ids begin at `first`. */
+static void fill(struct raft_configuration *configuration, raft_id first)
+{
+    configuration->count = HIVE_QUEENS;
+    for (size_t i = 0; i < HIVE_QUEENS; i++) {
+        struct raft_member *member = &configuration->members[i];
+        *member = (struct raft_member){.id = first + i, .kind = RAFT_MEMBER_VOTER};
+        snprintf(member->address, sizeof member->address, "10.0.0.1:%d", (int)member->id);
+    }
+}
+
+TEST(the_addresses_of_the_latest_former_members_are_kept)
+{
+    static struct raft_configuration configuration;
+    memset(&trace, 0, sizeof trace);
+    for (raft_id first = 1; first <= 200; first++) {
+        fill(&configuration, first);
+        trace_members(&trace, &configuration);
+    }
+    assert_string_equal(trace_address_of(&trace, 263), "10.0.0.1:263");
+    assert_string_equal(trace_address_of(&trace, 200 - HIVE_QUEENS), "10.0.0.1:136");
+    assert_string_equal(trace_address_of(&trace, 1), "");
+}
+
+TEST(a_long_list_of_voters_takes_several_events_and_splits_no_address)
+{
+    static struct raft_configuration configuration;
+    const struct trace_event *event;
+    uint64_t number = 0;
+    size_t count = 0;
+    memset(&trace, 0, sizeof trace);
+    fill(&configuration, 1);
+    configuration.members[HIVE_QUEENS - 1].kind = RAFT_MEMBER_LEARNER;
+    trace_add_voters(&trace, &configuration, 2, 0);
+    while ((event = trace_next_event(&trace, number, &number))) {
+        char address[HIVE_EVENT_NODES_BYTES];
+        for (const char *rest = event->addresses; (rest = story_next_name(rest, address));)
+            assert_string_equal(address, configuration.members[count++].address);
+    }
+    assert_int_equal(count, HIVE_QUEENS - 1);
 }
