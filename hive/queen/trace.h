@@ -159,7 +159,8 @@ void trace_members(struct trace *trace, const struct raft_configuration *configu
 /* Returns the address of a present or former member, or an empty text if it is unknown. */
 const char *trace_address_of(const struct trace *trace, raft_id id);
 
-/* Records the events that list the voters of the configuration, for an election in `term`, or for the entry with that term and `index`. */
+/* Records the events that list the voters of the configuration, for an election in `term`, or for the entry
+ * with that term and `index`. */
 void trace_add_voters(struct trace *trace, const struct raft_configuration *configuration, raft_term term,
                       raft_index index);
 

@@ -1,5 +1,5 @@
-/* The members in the events of a queen. An election or a write is looked at later, when the cluster may have other
- * members, so the queen lists the voters of the time, and keeps the addresses of former members. */
+/* The members in the events of a queen. An election or a write is looked at later, when the cluster may have
+ * other members, so the queen lists the voters of the time, and keeps the addresses of former members. */
 #include <stdio.h>
 #include <string.h>
 

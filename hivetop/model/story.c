@@ -86,8 +86,8 @@ static bool claim_event(struct model *model, const struct hive_event *event)
     return is_own;
 }
 
-/* Returns the name of the node with this address. A former member is named like the nodes without a name, which leave
- * out a host that they share. */
+/* Returns the name of the node with this address. A former member is named like the nodes without a name,
+ * which leave out a host that they share. */
 static const char *present_name(const void *context, const char *address)
 {
     const struct model *model = context;

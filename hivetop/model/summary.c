@@ -65,8 +65,8 @@ static bool has_vote(const struct summary *summary, const struct node *node)
     return peer && (!peer->kind[0] || strcmp(peer->kind, "voter") == 0);
 }
 
-/* Returns true unless the queen itself reports that it has no vote. A wiped queen has the address of a voter, but is no
- * member until it has joined again. Before the cluster has formed, no queen is a member yet. */
+/* Returns true unless the queen itself reports that it has no vote. A wiped queen has the address of a voter,
+ * but is no member until it has joined again. Before the cluster has formed, no queen is a member yet. */
 static bool can_vote(const struct summary *summary, const struct node *node)
 {
     return claims_vote(node) && !(summary->lister && strcmp(node->health.standing, "none") == 0);

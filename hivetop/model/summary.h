@@ -96,7 +96,8 @@ int64_t summary_behind(const struct model *model, const struct summary *summary,
 /* The link is cut, in one direction at least. */
 bool quorum_is_cut(const struct node *one, const struct node *other);
 
-/* Returns true if the queen counts towards a majority while it runs: it is no learner, and was not removed or wiped. */
+/* Returns true if the queen counts towards a majority while it runs: it is no learner, and was not removed or
+ * wiped. */
 bool summary_is_voter(const struct summary *summary, const struct node *node);
 
 /* A voter reaches a majority, itself included. */

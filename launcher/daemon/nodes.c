@@ -235,8 +235,8 @@ void nodes_add_event(struct nodes *nodes, const struct hive_event *event)
     nodes->is_changed = true;
 }
 
-/* Adds an event about the process of node `i`. Its address names the node in the events of queens, also after the
- * node was removed. */
+/* Adds an event about the process of node `i`. Its address names the node in the events of queens, also after
+ * the node was removed. */
 static void add_event(struct nodes *nodes, size_t i, struct hive_event event)
 {
     const struct hive_cluster_file_node *node = &nodes->cluster_file->nodes[i];

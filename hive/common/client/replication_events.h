@@ -31,7 +31,8 @@
 
 /* A queen lists its voters right after a pre-vote, a candidacy, or its own append of the followed write, and
  * again if its members change before that write is committed. `peer` has their addresses, with commas between
- * them; a long list takes several events. The list for a write has the index of its entry. Queens before release 1.6.0 report only the number. */
+ * them; a long list takes several events. The list for a write has the index of its entry. Queens before
+ * release 1.6.0 report only the number. */
 #define HIVE_EVENT_VOTERS LATER_KIND(12)
 
 #define EVENT_ALL_KINDS (HIVE_EVENT_KINDS + 13)
@@ -46,7 +47,8 @@
 
 /* Of a pre-vote or a candidacy: 1 if `peer`, the last leader, was removed from the cluster. */
 #define EVENT_LEADER_IS_REMOVED(event) ((event)->to)
-/* Of an event in EVENTS_OF_PROCESSES: the address of the node. Launchers before release 1.6.0 leave it empty. */
+/* Of an event in EVENTS_OF_PROCESSES: the address of the node. Launchers before release 1.6.0 leave it
+ * empty. */
 #define EVENT_ADDRESS(event) ((event)->peer)
 
 /* Is true if the client's event reports an answer of the queen, which has a status or an index. */

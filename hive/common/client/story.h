@@ -17,25 +17,26 @@ const struct hive_event *story_last_before(const struct hive_story *story, const
  * names. */
 bool story_has_name(const char *names, const char *name);
 
-/* Returns true if `event` is a candidacy to which a leader has handed over because that leader was removed. */
+/* Returns true if `event` is a candidacy to which a leader has handed over because that leader was
+ * removed. */
 bool story_follows_removal(const struct hive_event *event);
 
-/* Writes why nothing came of a pre-vote, as hive_story_conclude does. The text stays empty for a pre-vote after
- * `settled_us`, whose answers may still be on their way. */
+/* Writes why nothing came of a pre-vote, as hive_story_conclude does. The text stays empty for a pre-vote
+ * after `settled_us`, whose answers may still be on their way. */
 void story_conclude(const struct hive_story *story, const struct hive_event *event, int64_t settled_us,
                     char *text, size_t bytes);
 
 /* ---- story_names.c ---- */
 
-/* Copies the first name of the list `names` to `name`, and returns the rest of the list. Returns NULL if the list
- * has no more names. */
+/* Copies the first name of the list `names` to `name`, and returns the rest of the list. Returns NULL if the
+ * list has no more names. */
 const char *story_next_name(const char *names, char name[HIVE_EVENT_NODES_BYTES]);
 
 /* Returns the name of the node that has this address now, or else a text that stands for the address. */
 typedef const char *story_namer(const void *context, const char *address);
 
-/* Replaces the addresses in an event of a queen by the names that they had at its time. The story should have the
- * launcher's events already. */
+/* Replaces the addresses in an event of a queen by the names that they had at its time. The story should have
+ * the launcher's events already. */
 void story_use_names(const struct hive_story *story, struct hive_event *event, story_namer *present_name,
                      const void *context);
 

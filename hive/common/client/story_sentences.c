@@ -98,7 +98,8 @@ static void describe_links(const struct hive_event *event, const char *done, cha
 void hive_story_describe(const struct hive_story *story, const struct hive_event *event, char *text,
                          size_t bytes)
 {
-    /* Queens before release 1.6.0 do not keep the addresses of former members; a wiped one is a new member. */
+    /* Queens before release 1.6.0 do not keep the addresses of former members; a wiped one is a new
+     * member. */
     const char *node = event->node[0] ? event->node : "a removed or wiped queen";
     const char *peer = event->peer[0] ? event->peer : "a removed or wiped queen";
     unsigned long long term = event->term, from = event->from, to = event->to;

@@ -80,8 +80,8 @@ static const struct hive_event *loss_of_predecessor(const struct search *search,
     return loss;
 }
 
-/* Returns the event in which the outcome's queen has last asked for votes in the election's term. If the outcome
- * has no queen, any candidate counts. Without such an event, the outcome stands in. */
+/* Returns the event in which the outcome's queen has last asked for votes in the election's term. If the
+ * outcome has no queen, any candidate counts. Without such an event, the outcome stands in. */
 static const struct hive_event *last_request(const struct search *search)
 {
     const struct hive_event *outcome = search->outcome;
@@ -155,15 +155,15 @@ static struct election_step *add_step(struct election *election, enum election_s
     return step;
 }
 
-/* Returns the lane of the queen `name`, or LANES_NONE for an empty name. A queen that takes part without being known as a voter
- * gets a new one. */
+/* Returns the lane of the queen `name`, or LANES_NONE for an empty name. A queen that takes part without
+ * being known as a voter gets a new one. */
 static int lane_of(struct election *election, const char *name)
 {
     return name[0] ? lanes_lane(&election->lanes, name) : LANES_NONE;
 }
 
-/* Returns the lane of the leader that has handed over to the candidate of `event`, or LANES_NONE. A queen of an
- * older release does not name a former member, but only the leader of the term before can hand over. */
+/* Returns the lane of the leader that has handed over to the candidate of `event`, or LANES_NONE. A queen of
+ * an older release does not name a former member, but only the leader of the term before can hand over. */
 static int lane_of_old_leader(const struct search *search, const struct hive_event *event)
 {
     if (!event->peer[0] && search->predecessor && search->predecessor->term + 1 == event->term)
@@ -260,8 +260,8 @@ static void add_answer(const struct search *search, const struct hive_event *eve
         answer->time_us = asked_us;
 }
 
-/* Returns true if the queen of the event `follows` was started again since the win. It may even be a new queen with
- * the name of a removed one. */
+/* Returns true if the queen of the event `follows` was started again since the win. It may even be a new
+ * queen with the name of a removed one. */
 static bool has_started_since_win(const struct search *search, const struct hive_event *follows)
 {
     const struct hive_event *start =
@@ -282,8 +282,8 @@ static void add_win(const struct search *search)
             win->reached |= scene_lane(&election->lanes, event->node);
 }
 
-/* Returns true if the vote was cast before the win. A vote that the winner has received was, whatever the clocks
- * of two hosts say. */
+/* Returns true if the vote was cast before the win. A vote that the winner has received was, whatever the
+ * clocks of two hosts say. */
 static bool is_before_win(const struct search *search, const struct election_step *vote)
 {
     const struct election *election = search->election;
@@ -294,8 +294,9 @@ static bool is_before_win(const struct search *search, const struct election_ste
     return vote->time_us <= search->outcome->time_us;
 }
 
-/* Adds a step for the votes that the winner must have had, but whose voters are unknown: their events were lost with
- * their processes. The step's `votes` is their number, until count_answers makes it a running count. */
+/* Adds a step for the votes that the winner must have had, but whose voters are unknown: their events were
+ * lost with their processes. The step's `votes` is their number, until count_answers makes it a running
+ * count. */
 static void add_lost_votes(const struct search *search)
 {
     struct election *election = search->election;
@@ -504,7 +505,8 @@ void election_find(struct election *election, const struct hive_story *story,
                    const struct hive_event *outcome, int64_t settled_us)
 {
     assert(!election->steps && outcome >= story->items && outcome < story_end(story));
-    /* A candidacy after a handover has no pre-vote, so the last pre-vote can belong to a much earlier attempt. */
+    /* A candidacy after a handover has no pre-vote, so the last pre-vote can belong to a much earlier
+     * attempt. */
     const struct hive_event *candidacy =
         story_last_before(story, story_end(story), HIVE_EVENT_CANDIDATE, NULL, outcome->term);
     if (outcome->kind == HIVE_EVENT_PRE_VOTE && candidacy && candidacy > outcome)
@@ -515,8 +517,8 @@ void election_find(struct election *election, const struct hive_story *story,
         return; /* the winner is a former member, which queens of older releases do not name */
     members_source_init(&search.members, story, &election->lanes);
     find_predecessor(&search);
-    /* The steps show who takes part, but they refer to lanes, and faults are steps only for queens with a lane. So the
-     * search is repeated until it finds no new queen. */
+    /* The steps show who takes part, but they refer to lanes, and faults are steps only for queens with a
+     * lane. So the search is repeated until it finds no new queen. */
     for (int lanes = -1; lanes < election->lanes.count;) {
         lanes = election->lanes.count;
         lanes_sort(&election->lanes);

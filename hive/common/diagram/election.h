@@ -49,8 +49,8 @@ struct election_step {
     struct lanes_scene scene;
 };
 
-/* Starts zeroed. The caller adds a lane for each queen that the cluster has now. election_find replaces these lanes
- * by those of the election's time. */
+/* Starts zeroed. The caller adds a lane for each queen that the cluster has now. election_find replaces these
+ * lanes by those of the election's time. */
 struct election {
     struct lanes lanes;
     /* The caller sets this if the story has roles, but no messages. */

@@ -27,8 +27,8 @@ static bool has_come_after(const struct hive_story *story, const char *name, int
     return false;
 }
 
-/* Returns true if the launcher's event is about a queen that is no longer listed. The launcher's names of queens
- * differ from each other only in their numbers, and from those of drones in their letters. */
+/* Returns true if the launcher's event is about a queen that is no longer listed. The launcher's names of
+ * queens differ from each other only in their numbers, and from those of drones in their letters. */
 static bool is_about_former_queen(const struct lanes *present, const struct hive_event *event)
 {
     size_t letters = strcspn(event->node, "0123456789");

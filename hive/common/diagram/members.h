@@ -1,7 +1,7 @@
-/* Finds the voters that a cluster had at the time of an election or a write, which need not be the queens that
- * it has now. A candidate or a leader reports its voters by name. If that report is missing, because the queen
- * runs an older release or its events were lost, the present queens stand in only if nothing in the story
- * points to a change of members. Otherwise, what is not known stays unknown. Pure. */
+/* Finds the voters that a cluster had at the time of an election or a write, which need not be the queens
+ * that it has now. A candidate or a leader reports its voters by name. If that report is missing, because the
+ * queen runs an older release or its events were lost, the present queens stand in only if nothing in the
+ * story points to a change of members. Otherwise, what is not known stays unknown. Pure. */
 #ifndef DIAGRAM_MEMBERS_H
 #define DIAGRAM_MEMBERS_H
 
@@ -28,8 +28,8 @@ struct members_source {
 void members_source_init(struct members_source *source, const struct hive_story *story, struct lanes *lanes);
 
 /* Returns the members at the time of `event`, and adds a lane for each voter that is known. A pre-vote, a
- * candidacy and an appended entry report the voters of their queen; any other event only gives the time. If not
- * even the number of voters is known, the present queens that may have existed then get a lane. */
+ * candidacy and an appended entry report the voters of their queen; any other event only gives the time. If
+ * not even the number of voters is known, the present queens that may have existed then get a lane. */
 struct members members_find(const struct members_source *source, const struct hive_event *event,
                             struct lanes *lanes);
 

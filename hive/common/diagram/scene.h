@@ -24,7 +24,8 @@ lanes_set scene_victims(const struct lanes *lanes, const struct hive_event *even
 /* Updates the scene for a fault or its end. Other events change nothing. */
 void scene_apply(const struct lanes *lanes, const struct hive_event *event, struct lanes_scene *scene);
 
-/* Returns the queens that cannot reach a majority of the members because of cut links. That is known only if the voters are. */
+/* Returns the queens that cannot reach a majority of the members because of cut links. That is known only if
+ * the voters are. */
 lanes_set scene_cut_off(const struct lanes_scene *scene, struct members members);
 
 /* Returns the lanes that a message from the lane `from` does not reach, as they are down, paused or cut
@@ -59,7 +60,8 @@ struct lanes_row *scene_add_row(struct lanes *lanes, int64_t time_us, const stru
 /* Gives a row arrows from the `actors` to the lanes that a message has `reached`, and dotted lines to the
  * lanes that stay `silent`. */
 void scene_draw_arrows(struct lanes_row *row, lanes_set actors, lanes_set reached, lanes_set silent);
-/* Sets the line of each lane in a row to show whether its node is down, paused, cut off, the leader or without a vote. */
+/* Sets the line of each lane in a row to show whether its node is down, paused, cut off, the leader or
+ * without a vote. */
 void scene_draw_lines(const struct lanes *lanes, struct lanes_row *row, const struct lanes_scene *scene,
                       lanes_set cut_off);
 

@@ -71,8 +71,8 @@ static void add_step(struct write_diagram *write, enum write_step_kind kind, con
 
 /* ---- the events that concern it ---- */
 
-/* Returns true if a leader has reported this event about an entry. The event of a follower names its leader, except
- * that queens of older releases do not name a former member. */
+/* Returns true if a leader has reported this event about an entry. The event of a follower names its leader,
+ * except that queens of older releases do not name a former member. */
 static bool is_by_leader(const struct hive_story *story, const struct hive_event *event)
 {
     if (event->peer[0])
@@ -131,7 +131,8 @@ static void find_entry(struct search *search, const struct hive_event *request)
     }
 }
 
-/* Returns the name of a queen that needs a lane because of the event, even if it is not known as a voter, or NULL. */
+/* Returns the name of a queen that needs a lane because of the event, even if it is not known as a voter, or
+ * NULL. */
 static const char *participant_of(const struct search *search, const struct hive_event *event, bool is_open)
 {
     const struct write_diagram *write = search->write;
@@ -146,8 +147,8 @@ static const char *participant_of(const struct search *search, const struct hive
     return NULL;
 }
 
-/* Replaces the lanes of the present queens by those of the write: the voters of its time, the queens that the client
- * has asked, and the leaders that decide its fate. */
+/* Replaces the lanes of the present queens by those of the write: the voters of its time, the queens that the
+ * client has asked, and the leaders that decide its fate. */
 static void choose_lanes(struct search *search, const struct hive_event *request)
 {
     struct write_diagram *write = search->write;
@@ -176,8 +177,8 @@ static void choose_lanes(struct search *search, const struct hive_event *request
     members_mark_lanes(write->members, &write->lanes);
 }
 
-/* Returns the time at which the author has listed its voters for the second time, or INT64_MAX. If the voters are
- * not known by name, they may have changed at any time. */
+/* Returns the time at which the author has listed its voters for the second time, or INT64_MAX. If the voters
+ * are not known by name, they may have changed at any time. */
 static int64_t find_change(const struct search *search)
 {
     const struct hive_event *appended = search->appended;

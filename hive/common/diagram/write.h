@@ -49,8 +49,8 @@ struct write_step {
     struct lanes_scene scene;
 };
 
-/* Starts zeroed. The caller adds a lane for each queen that the cluster has now. write_find replaces these lanes by
- * those of the write's time, and that of the client follows them. */
+/* Starts zeroed. The caller adds a lane for each queen that the cluster has now. write_find replaces these
+ * lanes by those of the write's time, and that of the client follows them. */
 struct write_diagram {
     struct lanes lanes;
     struct write_step *steps; /* owned */
@@ -80,7 +80,8 @@ const struct write_step *write_step(const struct write_diagram *write, enum writ
 /* Merges steps and leaves out the least important ones, until there are at most `most`. */
 void write_condense(struct write_diagram *write, int most);
 
-/* Writes the size of a majority to `text`, such as "a majority is 2 of 3". The text is empty if that is unknown. */
+/* Writes the size of a majority to `text`, such as "a majority is 2 of 3". The text is empty if that is
+ * unknown. */
 void write_note(const struct write_diagram *write, char *text, size_t bytes);
 
 /* Gives `write->lanes` a row for each step. */

@@ -50,7 +50,8 @@ void claims_count(const char *name, bool is_true, const struct claim *claim);
 /* Prints how often each claim was checked, and how often it was false. Returns true if none was. */
 bool claims_report(void);
 
-/* Reads the name of a queen, or the address of one whose name is forgotten. Returns the rest of the text, or NULL. */
+/* Reads the name of a queen, or the address of one whose name is forgotten. Returns the rest of the text, or
+ * NULL. */
 const char *claims_read_queen(const char *text, uint64_t *queen);
 
 /* The queen of a set that has one. */
@@ -64,8 +65,9 @@ static inline int claim_queen(uint64_t set)
 /* Returns the queens that these lanes of the claim's diagram stand for. */
 uint64_t claim_queens_of(const struct claim *claim, lanes_set lanes);
 
-/* Judges the lanes and the `members` of the claim's diagram. Beside the voters, the queens in `others` may have a lane,
- * because they took part. With `is_reported`, the diagram has the events of the candidate or the leader. */
+/* Judges the lanes and the `members` of the claim's diagram. Beside the voters, the queens in `others` may
+ * have a lane, because they took part. With `is_reported`, the diagram has the events of the candidate or the
+ * leader. */
 void claims_check_lanes(const struct claim *claim, struct members members, uint64_t others, bool is_reported);
 
 /* True if the program that makes the claim has certainly got what the queen did at that time: the queen has

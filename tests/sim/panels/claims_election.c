@@ -270,7 +270,8 @@ static int count_rounds(raft_term term)
     return rounds;
 }
 
-/* Returns the voters that the queen had when it last asked for votes in the term until that time, or else when it first did. Returns 0 if it never did. */
+/* Returns the voters that the queen had when it last asked for votes in the term until that time, or else
+ * when it first did. Returns 0 if it never did. */
 static uint64_t voters_of_request(int candidate, raft_term term, int64_t time_us)
 {
     const struct truth_queen *queen = &truth.queens[candidate];
@@ -306,8 +307,8 @@ static uint64_t voters_of_step(const struct claim *claim, const struct election 
     return voters_of_request(claim_queen(queens), term, has_time ? step->time_us : truth.now_us);
 }
 
-/* The lanes are the voters of the favourite. Other candidates may have had other voters, and the old leader may have
- * lost its vote. */
+/* The lanes are the voters of the favourite. Other candidates may have had other voters, and the old leader
+ * may have lost its vote. */
 static void check_lanes(struct claim *claim, const struct election *election)
 {
     uint64_t others = 0;
@@ -471,8 +472,8 @@ static bool is_taken_over(const struct claim *claim)
            (is_removed || !strstr(claim->text, "removed"));
 }
 
-/* A pre-vote is repeated, and can succeed once faults have ended. So the claim is false only if it comes before
- * the answers can have arrived. */
+/* A pre-vote is repeated, and can succeed once faults have ended. So the claim is false only if it comes
+ * before the answers can have arrived. */
 static bool lacks_support(const struct claim *claim)
 {
     int candidate = claim_queen(claim->names[0]);

@@ -116,7 +116,8 @@ void claims_check_lanes(const struct claim *claim, struct members members, uint6
             if (truth_has_run(queen, claim->time_us))
                 others |= TRUTH_BIT(queen);
     claims_count("each lane is a queen of that time", !(drawn & ~(voters | others)), claim);
-    /* Without the report of the candidate or the leader, voters may be unknown, but then the diagram says so. */
+    /* Without the report of the candidate or the leader, voters may be unknown, but then the diagram says
+     * so. */
     int missing = lanes_size(voters & ~drawn);
     if (members.voters)
         claims_count("the voters are those of that time", claim_queens_of(claim, members.voters) == voters,

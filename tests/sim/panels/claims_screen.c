@@ -17,8 +17,8 @@ static int find_leader(void)
     return leader;
 }
 
-/* Returns the state of the queen whose configuration counts: the leader or, without one, any running queen if they all
- * agree. Returns NULL otherwise. */
+/* Returns the state of the queen whose configuration counts: the leader or, without one, any running queen if
+ * they all agree. Returns NULL otherwise. */
 static const struct truth_state *find_configuration(void)
 {
     if (find_leader())

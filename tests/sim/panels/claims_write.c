@@ -429,7 +429,8 @@ static bool has_succeeded(const struct claim *claim)
     return false;
 }
 
-/* A stop that comes after the candidacy has not caused the election. Only the winner reports its candidacy. */
+/* A stop that comes after the candidacy has not caused the election. Only the winner reports its
+ * candidacy. */
 static bool has_followed_stop(const struct claim *claim)
 {
     bool is_known = claim_is_reported(claim, claim_queen(claim->names[0]), claim->time_us);

@@ -1,7 +1,7 @@
 /* The simulator of panels. A user kills, pauses and separates one to nine simulated queens at random, and
- * writes in between, as with the keys of hivetop. In some runs, the user also adds, removes and wipes queens, or
- * turns slow motion on and off. After each poll, what hivetop shows is compared with what
- * the queens really did. */
+ * writes in between, as with the keys of hivetop. In some runs, the user also adds, removes and wipes queens,
+ * or turns slow motion on and off. After each poll, what hivetop shows is compared with what the queens
+ * really did. */
 #include <inttypes.h>
 #include <sys/param.h>
 
@@ -180,8 +180,8 @@ static void change_members(struct world *world)
     }
 }
 
-/* Ends the queen that leaves as soon as the leader has committed its removal, as the launcher does. If the user
- * gives up before that, the queen stays listed, whether or not it is a member. */
+/* Ends the queen that leaves as soon as the leader has committed its removal, as the launcher does. If the
+ * user gives up before that, the queen stays listed, whether or not it is a member. */
 static void await_removal(struct world *world)
 {
     const struct node *leader = world_leader(world);

@@ -383,7 +383,8 @@ TEST(at_no_height_does_condensing_change_who_acted_the_side_of_the_win_or_a_coun
 
 /* ---- changes of the members ---- */
 
-/* Adds a candidacy for term 2, as a queen with that many voters reports it. `names` is NULL for an older release. */
+/* Adds a candidacy for term 2, as a queen with that many voters reports it. `names` is NULL for an older
+ * release. */
 static void add_candidacy(int node, int voters, const char *names)
 {
     ADD(7, node, CANDIDATE, 0, 2);
