@@ -143,7 +143,8 @@ const struct api_document api_documents[] = {
     {"DataPage", .fields = "directories [Data], copies? [OtherCopy], next text|null"},
     {"ApplyRun", .fields =
                      "application text, run? int, phase text, names [text], jobs [text], prunes flag, "
-                     "changed? flag, silent? flag, queued? ApplyScope, changes_left? flag, stuck? flag, "
+                     "changed? flag, silent? flag, queued? ApplyScope, jobs_need? [text], changes_left? "
+                     "flag, stuck? flag, "
                      "at_entry? text, file_digest? text, pid? int, client_host? text, pid_namespace? text"},
     {"ApplyScope", .fields = "names [text], prunes flag"},
     {"ApplyRuns", .fields = "run int, term int, complete flag, others [ApplyRun]"},
@@ -270,6 +271,7 @@ const struct api_meaning api_meanings[] = {
     {"others", "The later runs, and the earlier ones that have reported within 5 s"},
     {"complete", "This leader is the first one, or has led for 5 s, so it knows all runs that are alive"},
     {"queued", "What the run will take over once it has its turn"},
+    {"jobs_need", "The services and jobs on which the awaited jobs depend"},
     {"changes_left", "The run has not made all its changes yet"},
     {"stuck", "The run has made no progress for 10 s"},
     {"at_entry", "The service or job that the run is changing or awaiting"},

@@ -36,7 +36,7 @@ struct step {
     cJSON *task, *differences; /* `task` is the existing task, or NULL for CREATE */
     char id[HIVE_ID_BYTES];
     int revision;
-    bool is_ready;
+    bool is_taken, is_ready;
     bool has_ended; /* for hive down: the task and all that depend on it have ended */
     /* The newest application_data_index() of the entry and of all that it depends on, also indirectly. */
     int64_t data_index;
@@ -367,16 +367,21 @@ static enum hive_exit check_unchanged(struct apply *apply, const char *name, con
     return result;
 }
 
-/* Returns the first job that the plan would stop although an earlier run waits for its end, or NULL. */
-static const cJSON *find_spared_job(const struct apply *apply)
+/* Sets `*is_harmful` if the plan could end a running job for which an earlier run is waiting. */
+static enum hive_exit check_jobs_of_others(const struct apply *apply, bool *is_harmful)
 {
+    enum hive_exit result = HIVE_EXIT_OK;
+    *is_harmful = false;
+    if (run_find_predecessors(&apply->run) == RUN_IS_FIRST)
+        return result;
+    cJSON *tasks = cli_task_unfinished(&apply->cli, &result);
     for (size_t i = 0; i < apply->application.count; i++)
-        if (apply->steps[i].action != KEEP && run_must_spare(&apply->run, apply->steps[i].task))
-            return apply->steps[i].task;
+        if (apply->steps[i].action != KEEP)
+            *is_harmful |= run_must_spare(&apply->run, tasks, apply->application.entries[i].name);
     for (const cJSON *task = apply->others->child; task && apply->must_prune; task = task->next)
-        if (run_must_spare(&apply->run, task))
-            return task;
-    return NULL;
+        *is_harmful |= run_must_spare(&apply->run, tasks, hive_task_of(task).name);
+    cJSON_Delete(tasks);
+    return result;
 }
 
 /* Records for the next report whether the steps from `first` on, or the pruning, still change something. */
@@ -402,6 +407,20 @@ static bool is_awaited(const struct apply *apply, const struct application_entry
         if (application_depends_on(&apply->application.entries[i], entry->name))
             return true;
     return apply->must_wait;
+}
+
+/* Records for the next report the jobs that this run has started or kept, and whose end it has yet to see. */
+static void list_awaited_jobs(struct apply *apply)
+{
+    bool is_open[APPLICATION_ENTRIES];
+    for (size_t i = 0; i < apply->application.count; i++) {
+        const struct application_entry *entry = &apply->application.entries[i];
+        const struct step *step = &apply->steps[i];
+        struct hive_task task = hive_task_of(step->task);
+        bool has_ended = step->is_ready || (step->action == KEEP && hive_task_is_finished(&task));
+        is_open[i] = step->is_taken && !has_ended && runs_once(entry->request) && is_awaited(apply, entry);
+    }
+    run_set_jobs(&apply->run, is_open);
 }
 
 static enum hive_exit await_goal(struct apply *apply, struct cli_wait wait, const char *id)
@@ -477,6 +496,8 @@ static enum hive_exit await_entry(struct apply *apply, size_t index)
     enum hive_exit result =
         entry->is_service ? await_service(apply, entry, step) : await_success(apply, entry->name, step->id);
     step->is_ready = !result;
+    if (!entry->is_service)
+        list_awaited_jobs(apply);
     return result;
 }
 
@@ -665,7 +686,8 @@ static enum hive_exit take_step(struct apply *apply, size_t index)
     for (size_t i = 0; i < index && !result && step->action != KEEP; i++)
         if (application_depends_on(entry, entries[i].name))
             result = await_entry(apply, i);
-    run_advance_to(&apply->run, entry->name);
+    if (!result)
+        run_advance_to(&apply->run, entry->name);
     if (!result && step->action != KEEP)
         result = check_unchanged(apply, entry->name, step);
     if (!result && apply->must_prune)
@@ -675,9 +697,11 @@ static enum hive_exit take_step(struct apply *apply, size_t index)
                                        hive_json_find(apply->data, "directories"));
     if (!result && step->action != KEEP && !apply->is_dry)
         result = step->action == STOP ? stop(apply, entry->name, step) : change(apply, entry, step);
-    count_changes_left(apply, index + 1);
-    if (!result && runs_once(entry->request) && is_awaited(apply, entry))
-        run_add_job(&apply->run, entry->name);
+    if (!result)
+        count_changes_left(apply, index + 1);
+    step->is_taken = !result;
+    if (!entry->is_service)
+        list_awaited_jobs(apply);
     if (!result)
         report(apply, entry->name, step);
     else if (result != HIVE_EXIT_CONFLICT) /* the file may be out of date then */
@@ -754,20 +778,21 @@ static enum hive_exit carry_out_plan(struct apply *apply)
     return result;
 }
 
-/* Waits for the turn of this run, and makes a plan that stops no job for which an earlier run is waiting. The
+/* Waits for the turn of this run, and makes a plan that ends no job for which an earlier run is waiting. The
  * time of the wait does not count for later waits. */
 static enum hive_exit plan_in_turn(struct apply *apply)
 {
     bool has_timeout = apply->wait.deadline_ms != 0;
-    run_begin(&apply->run, &apply->cli, &apply->application, apply->must_prune);
     for (;;) {
-        bool is_past_timeout;
+        bool is_past_timeout, is_harmful = false;
         enum hive_exit result = run_await_turn(&apply->run, &apply->cli, has_timeout, &is_past_timeout);
         if (has_timeout)
             apply->wait.deadline_ms = hive_clock_monotonic_ms() + apply->cli.timeout_ms;
         if (!result)
             result = make_plan(apply);
-        if (result || !find_spared_job(apply))
+        if (!result)
+            result = check_jobs_of_others(apply, &is_harmful);
+        if (result || !is_harmful)
             return result;
         if (is_past_timeout)
             return cli_fail(HIVE_EXIT_CONFLICT, "nothing was changed: try again later");
@@ -775,11 +800,26 @@ static enum hive_exit plan_in_turn(struct apply *apply)
     }
 }
 
+/* Begins the run, and makes its plan. Behind another run, it first makes a trial plan: a file that cannot be
+ * applied must not displace a slow deploy, and a repetition without changes needs no turn. */
+static enum hive_exit begin_run(struct apply *apply)
+{
+    enum hive_exit result = run_begin(&apply->run, &apply->cli, &apply->application, apply->must_prune);
+    enum run_predecessors predecessors = run_find_predecessors(&apply->run);
+    if (!result && predecessors != RUN_IS_FIRST)
+        result = make_plan(apply);
+    if (result)
+        return result;
+    if (predecessors == RUN_FOLLOWS_SAME_FILE)
+        count_changes_left(apply, 0);
+    return apply->run.report.has_changes_left ? plan_in_turn(apply) : HIVE_EXIT_OK;
+}
+
 static enum hive_exit bring_up(struct apply *apply)
 {
     apply->wait.has_shortfall = &apply->has_shortfall;
     apply->cli.run = apply->is_dry ? NULL : &apply->run;
-    enum hive_exit result = apply->is_dry ? make_plan(apply) : plan_in_turn(apply);
+    enum hive_exit result = apply->is_dry ? make_plan(apply) : begin_run(apply);
     if (!result)
         result = carry_out_plan(apply);
     run_finish(&apply->run, &apply->cli, result);

@@ -53,6 +53,7 @@ void run_report_init(struct run_report *report, const struct cli *cli, const str
 {
     *report = (struct run_report){.names = cJSON_CreateArray(),
                                   .jobs = cJSON_CreateArray(),
+                                  .needs = cJSON_CreateArray(),
                                   .prunes = prunes,
                                   .is_queued = true,
                                   .has_changes_left = true,
@@ -66,6 +67,7 @@ void run_report_finish(struct run_report *report)
 {
     cJSON_Delete(report->names);
     cJSON_Delete(report->jobs);
+    cJSON_Delete(report->needs);
 }
 
 /* Adds the fields that identify this process. */
@@ -96,6 +98,7 @@ char *run_report_print(const struct run_report *report, const char *application)
     cJSON_AddItemToObject(scope, "names", cJSON_Duplicate(report->names, true));
     cJSON_AddBoolToObject(scope, "prunes", report->prunes);
     cJSON_AddItemToObject(json, "jobs", cJSON_Duplicate(report->jobs, true));
+    cJSON_AddItemToObject(json, "jobs_need", cJSON_Duplicate(report->needs, true));
     if (report->has_changed)
         cJSON_AddTrueToObject(json, "changed");
     cJSON_AddBoolToObject(json, "changes_left", report->has_changes_left);
@@ -139,6 +142,7 @@ struct run_report run_report_read(const cJSON *json)
         .phase = read_phase(json),
         .names = cJSON_GetObjectItemCaseSensitive(scope, "names"),
         .jobs = cJSON_GetObjectItemCaseSensitive(json, "jobs"),
+        .needs = cJSON_GetObjectItemCaseSensitive(json, "jobs_need"),
         .prunes = is_set(scope, "prunes"),
         .is_queued = queued,
         .has_changed = is_set(json, "changed"),
@@ -152,11 +156,16 @@ struct run_report run_report_read(const cJSON *json)
     return report;
 }
 
-bool run_reports_overlap(const struct run_report *one, const struct run_report *other)
+bool run_report_may_change(const struct run_report *report, const cJSON *names)
 {
     const cJSON *name;
-    cJSON_ArrayForEach(name, one->names)
-        if (cJSON_IsString(name) && json_list_has(other->names, name->valuestring))
+    cJSON_ArrayForEach(name, names)
+        if (report->prunes || (cJSON_IsString(name) && json_list_has(report->names, name->valuestring)))
             return true;
-    return one->prunes || other->prunes;
+    return false;
+}
+
+bool run_reports_overlap(const struct run_report *one, const struct run_report *other)
+{
+    return one->prunes || other->prunes || run_report_may_change(one, other->names);
 }

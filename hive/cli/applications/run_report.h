@@ -18,9 +18,10 @@ struct run_report {
     /* The run's place in the order of runs; 0 until a leader has given it one. */
     int64_t number;
     enum run_phase phase;
-    /* The names in the file, and those of the jobs for whose end the run waits. Both arrays are owned by the
-     * run's own report, and belong to the leader's answer in the report of another run. */
-    cJSON *names, *jobs;
+    /* The names in the file, those of the jobs for whose end the run waits, and those on which these jobs
+     * depend. The run's own report owns the arrays. In the report of another run, they belong to the leader's
+     * answer. */
+    cJSON *names, *jobs, *needs;
     bool prunes;
     /* The run still waits for its turn, and so has taken nothing over. */
     bool is_queued;
@@ -48,6 +49,8 @@ char *run_report_print(const struct run_report *report, const char *application)
  * silent or was killed before its end counts as failed. */
 struct run_report run_report_read(const cJSON *json);
 
+/* Returns true if the run could change or stop a service or job with one of these names. */
+bool run_report_may_change(const struct run_report *report, const cJSON *names);
 /* Returns true if one of the two runs could change a service or job of the other. */
 bool run_reports_overlap(const struct run_report *one, const struct run_report *other);
 

@@ -6,11 +6,13 @@
  * leader numbers the runs, and answers with the reports of the others. Runs whose files have a common name,
  * or of which one prunes, follow these rules:
  *
- * - A run is queued while an earlier run advances. A run is stuck after PATIENCE_MS without progress. Its
- *   running jobs count as progress, and so does a program that uses its grace period.
+ * - A run is queued while an earlier run advances. A run is stuck after PATIENCE_MS without progress. Waiting
+ *   for a running job counts as progress, and so does waiting for a program that uses its grace period.
+ * - A run is also queued while an earlier run has a running job that the later run could end, by changing the
+ *   job or what the job depends on. The earlier run is not stuck meanwhile.
  * - A stuck run that has changes left ends as soon as a run with another file is queued. One that has made
  *   all its changes only keeps watching, and fails if the later run replaces what it has not seen up yet.
- * - The same file repairs nothing, so it is queued for as long as the earlier run has changes left.
+ * - The same file repairs nothing, so it is queued for as long as both runs have changes to make.
  * - A run changes nothing after a later one has begun. That happens if the earlier run was suspended, if the
  *   later run has reached its timeout behind a job, or if either is a client of 1.5.0.
  * - A run makes its plan only when no earlier run is between that check and its change.
@@ -79,16 +81,12 @@ static enum successor find_successor(const struct apply_run *run)
     enum successor found = run->was_overtaken ? SUCCESSOR_HAS_ACTED : NO_SUCCESSOR;
     struct run_report other;
     for (const cJSON *position = NULL; next_other(run, &position, &other);) {
-        if (other.number < run->report.number)
+        if (other.number < run->report.number || (other.is_queued && has_same_file(run, &other)))
             continue;
         if (other.has_changed || other.phase == RUN_DONE)
             return SUCCESSOR_HAS_ACTED;
-        if (other.phase == RUN_FAILED)
-            continue;
-        if (!other.is_queued)
-            found = MAX(found, SUCCESSOR_HAS_BEGUN);
-        else if (!has_same_file(run, &other))
-            found = MAX(found, SUCCESSOR_IS_QUEUED);
+        if (other.phase != RUN_FAILED)
+            found = MAX(found, other.is_queued ? SUCCESSOR_IS_QUEUED : SUCCESSOR_HAS_BEGUN);
     }
     return found;
 }
@@ -101,35 +99,82 @@ static bool is_running_job_of(const struct run_report *report, const struct hive
     return is_running && !job->is_stopping && !job->is_unreachable && json_list_has(report->jobs, job->name);
 }
 
-/* Returns true if the task keeps the run of `report` busy although nothing visibly advances: it is one of the
- * run's running jobs, or a program that uses its grace period before it is replaced. */
-static bool is_busy_task_of(const struct run_report *report, const struct hive_task *task)
+enum run_predecessors run_find_predecessors(const struct apply_run *run)
 {
-    bool is_awaited = *task->name && strcmp(task->name, report->entry) == 0;
-    return is_running_job_of(report, task) || (is_awaited && task->is_stopping && !task->is_unreachable);
+    enum run_predecessors found = RUN_IS_FIRST;
+    struct run_report other;
+    for (const cJSON *position = NULL; next_earlier(run, &position, &other);)
+        found = MAX(found, has_same_file(run, &other) ? RUN_FOLLOWS_SAME_FILE : RUN_FOLLOWS_OTHER_FILE);
+    return found;
 }
 
-/* Returns the first task of the application in the listing `tasks` that passes the test, or NULL. */
-static const cJSON *find_task(const struct apply_run *run, const struct run_report *report,
-                              const cJSON *tasks,
-                              bool (*test)(const struct run_report *, const struct hive_task *))
+/* Finds the next task of the application after `*position` in the listing `tasks`, as next_other does. */
+static bool next_task(const struct apply_run *run, const cJSON *tasks, const cJSON **position,
+                      struct hive_task *task)
 {
-    const cJSON *listed, *list = hive_json_find(tasks, "tasks");
-    cJSON_ArrayForEach(listed, list) {
-        struct hive_task task = hive_task_of(listed);
-        if (strcmp(task.application, run->application->name) == 0 && test(report, &task))
-            return listed;
+    const cJSON *json = *position ? (*position)->next : cJSON_GetArrayItem(hive_json_find(tasks, "tasks"), 0);
+    for (; json; json = json->next) {
+        *position = json;
+        *task = hive_task_of(json);
+        if (*task->name && strcmp(task->application, run->application->name) == 0)
+            return true;
     }
+    return false;
+}
+
+/* Returns true if the `later` run could end this job of the `earlier` run. */
+static bool may_end_job(const struct run_report *later, const struct run_report *earlier, const char *job)
+{
+    return later->prunes || json_list_has(later->names, job) || run_report_may_change(later, earlier->needs);
+}
+
+/* Returns true if a later run that has not ended could end this job of the run. */
+static bool is_endangered(const struct apply_run *run, const char *job)
+{
+    struct run_report other;
+    for (const cJSON *position = NULL; next_other(run, &position, &other);)
+        if (other.number > run->report.number && other.phase < RUN_DONE &&
+            may_end_job(&other, &run->report, job))
+            return true;
+    return false;
+}
+
+/* Returns true if one of the unfinished `tasks` keeps the run from being stuck although nothing advances. */
+static bool is_busy(const struct apply_run *run, const cJSON *tasks)
+{
+    struct hive_task task;
+    for (const cJSON *position = NULL; next_task(run, tasks, &position, &task);) {
+        bool is_awaited_now = strcmp(task.name, run->report.entry) == 0;
+        if (is_awaited_now && task.is_stopping && !task.is_unreachable)
+            return true;
+        if (is_running_job_of(&run->report, &task) && (is_awaited_now || is_endangered(run, task.name)))
+            return true;
+    }
+    return false;
+}
+
+/* Returns the running job among the unfinished `tasks` that the `earlier` run awaits right now, or that this
+ * run could end. Returns NULL if there is none. */
+static const cJSON *find_job_of(const struct apply_run *run, const struct run_report *earlier,
+                                const cJSON *tasks)
+{
+    struct hive_task task;
+    for (const cJSON *position = NULL; next_task(run, tasks, &position, &task);)
+        if (is_running_job_of(earlier, &task) &&
+            (strcmp(task.name, earlier->entry) == 0 || may_end_job(&run->report, earlier, task.name)))
+            return position;
     return NULL;
 }
 
-bool run_must_spare(const struct apply_run *run, const cJSON *task)
+bool run_must_spare(const struct apply_run *run, const cJSON *tasks, const char *name)
 {
-    struct hive_task job = hive_task_of(task);
     struct run_report other;
-    for (const cJSON *position = NULL; next_earlier(run, &position, &other);)
-        if (is_running_job_of(&other, &job))
-            return true;
+    struct hive_task task;
+    for (const cJSON *earlier = NULL; next_earlier(run, &earlier, &other);)
+        for (const cJSON *position = NULL; next_task(run, tasks, &position, &task);)
+            if (is_running_job_of(&other, &task) &&
+                (strcmp(task.name, name) == 0 || json_list_has(other.needs, name)))
+                return true;
     return false;
 }
 
@@ -200,10 +245,24 @@ enum hive_exit run_check(struct apply_run *run, const struct cli *cli, bool *is_
     return result;
 }
 
-void run_add_job(struct apply_run *run, const char *name)
+void run_set_jobs(struct apply_run *run, const bool *is_awaited)
 {
-    if (run->application)
-        cJSON_AddItemToArray(run->report.jobs, cJSON_CreateString(name));
+    bool is_needed[APPLICATION_ENTRIES] = {false};
+    if (!run->application)
+        return;
+    const struct application_entry *entries = run->application->entries;
+    cJSON_Delete(run->report.jobs);
+    cJSON_Delete(run->report.needs);
+    run->report.jobs = cJSON_CreateArray();
+    run->report.needs = cJSON_CreateArray();
+    for (size_t i = run->application->count; i-- > 0;) { /* an entry depends only on earlier ones */
+        if (is_awaited[i])
+            cJSON_AddItemToArray(run->report.jobs, cJSON_CreateString(entries[i].name));
+        if (is_needed[i])
+            cJSON_AddItemToArray(run->report.needs, cJSON_CreateString(entries[i].name));
+        for (size_t j = 0; j < i && (is_awaited[i] || is_needed[i]); j++)
+            is_needed[j] |= application_depends_on(&entries[i], entries[j].name);
+    }
 }
 
 /* ---- progress ---- */
@@ -253,7 +312,7 @@ enum hive_exit run_keep_alive(const struct cli *cli)
     reporter.reports_outage = true;
     if (run->report.number && run->clock_ms - run->advanced_ms >= LOOK_MS) {
         cJSON *tasks = cli_task_unfinished(&reporter, &result);
-        if (find_task(run, &run->report, tasks, is_busy_task_of))
+        if (is_busy(run, tasks))
             advance(run);
         cJSON_Delete(tasks);
     }
@@ -299,7 +358,7 @@ static struct obstacle find_obstacle(const struct apply_run *run, const struct q
     struct obstacle first = {0};
     struct run_report other;
     for (const cJSON *position = NULL; next_earlier(run, &position, &other);) {
-        const cJSON *job = find_task(run, &other, tasks, is_running_job_of);
+        const cJSON *job = find_job_of(run, &other, tasks);
         bool holds_up = is_ahead(run, queue, &other) || (job && !has_same_file(run, &other));
         if (holds_up && (!first.exists || other.number < first.run.number))
             first = (struct obstacle){.exists = true, .run = other, .job = job};
@@ -343,8 +402,6 @@ static enum turn judge_turn(struct apply_run *run, struct queue *queue, const cJ
 {
     struct obstacle obstacle = find_obstacle(run, queue, tasks);
     bool is_repetition = obstacle.exists && has_same_file(run, &obstacle.run);
-    /* Otherwise a file that repairs the deploy would have to wait for each repetition in turn. */
-    run->report.is_stuck = is_repetition && obstacle.run.is_stuck;
     if (!obstacle.exists) {
         bool is_complete = !cJSON_IsFalse(hive_json_find(run->answer, "complete"));
         if (is_complete || run->clock_ms - queue->informed_ms >= PATIENCE_MS)
@@ -365,16 +422,27 @@ static enum turn judge_turn(struct apply_run *run, struct queue *queue, const cJ
     return waited_ms < PATIENCE_MS ? TURN_IS_LATER : TURN_IS_FORCED;
 }
 
+/* Returns true if an earlier run of the same file is stuck before its last change, or has just ended for that
+ * reason. This run then ends with it, or a file that repairs the deploy would wait for each repetition. */
+static bool repeats_stuck_run(const struct apply_run *run)
+{
+    struct run_report other;
+    for (const cJSON *position = NULL; next_other(run, &position, &other);)
+        if (other.number < run->report.number && has_same_file(run, &other) && other.is_stuck &&
+            other.has_changes_left)
+            return true;
+    return false;
+}
+
 /* Reports once from the queue, and sets `*turn` to the outcome. */
 static enum hive_exit poll_queue(struct apply_run *run, const struct cli *cli, struct queue *queue,
                                  int64_t limit_ms, enum turn *turn)
 {
-    const cJSON *position = NULL;
     cJSON *tasks = NULL;
     enum hive_exit result = send_report(run, cli, RUN_WAITING);
-    if (!result && run->report.is_stuck && find_successor(run) != NO_SUCCESSOR)
+    if (!result && repeats_stuck_run(run) && find_successor(run) != NO_SUCCESSOR)
         result = fail_as_overtaken(run);
-    if (!result && next_earlier(run, &position, &(struct run_report){0}))
+    if (!result && run_find_predecessors(run) != RUN_IS_FIRST)
         tasks = cli_task_unfinished(cli, &result);
     if (!result)
         *turn = judge_turn(run, queue, tasks, limit_ms);
@@ -412,8 +480,9 @@ enum hive_exit run_await_turn(struct apply_run *run, const struct cli *cli, bool
     struct cli waiter = *cli;
     enum turn turn = TURN_IS_LATER;
     run->report.is_queued = true;
-    enum hive_exit result = poll_queue(run, cli, &queue, limit_ms, &turn);
+    run->report.has_changes_left = true;
     waiter.is_patient = !has_timeout;
+    enum hive_exit result = poll_queue(run, &waiter, &queue, limit_ms, &turn);
     while (!result && turn == TURN_IS_LATER) {
         cli_pause(QUEUE_MS);
         result = poll_queue(run, &waiter, &queue, limit_ms, &turn);
@@ -427,11 +496,12 @@ enum hive_exit run_await_turn(struct apply_run *run, const struct cli *cli, bool
 
 /* ---- beginning and end ---- */
 
-void run_begin(struct apply_run *run, const struct cli *cli, const struct application *application,
-               bool prunes)
+enum hive_exit run_begin(struct apply_run *run, const struct cli *cli, const struct application *application,
+                         bool prunes)
 {
     run->application = application;
     run_report_init(&run->report, cli, application, prunes);
+    return send_report(run, cli, RUN_WAITING);
 }
 
 void run_finish(struct apply_run *run, const struct cli *cli, enum hive_exit result)

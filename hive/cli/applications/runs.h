@@ -25,15 +25,21 @@ struct apply_run {
     bool was_overtaken;
 };
 
-/* Prepares the reports of a run that applies this file, which must outlive the run. Sends nothing. */
-void run_begin(struct apply_run *run, const struct cli *cli, const struct application *application,
-               bool prunes);
+/* Gets a number from the leader for a run that applies this file, which must outlive the run. */
+enum hive_exit run_begin(struct apply_run *run, const struct cli *cli, const struct application *application,
+                         bool prunes);
+
+enum run_predecessors { RUN_IS_FIRST, RUN_FOLLOWS_SAME_FILE, RUN_FOLLOWS_OTHER_FILE };
+/* Returns whether earlier runs that overlap with this one are under way, and whether all have its file. */
+enum run_predecessors run_find_predecessors(const struct apply_run *run);
+
 /* Waits until no earlier run holds this one up, and then takes over the services and jobs of the file. With
  * `has_timeout`, a wait that has no end of its own is limited by `cli->timeout_ms`. `*is_late` is set if the
  * run goes on only because of that limit. */
 enum hive_exit run_await_turn(struct apply_run *run, const struct cli *cli, bool has_timeout, bool *is_late);
-/* Returns true if the task is a running job for whose end an earlier run is waiting. */
-bool run_must_spare(const struct apply_run *run, const cJSON *task);
+/* Returns true if a change of the service or job `name` could end a running job for which an earlier run is
+ * waiting. `tasks` lists the unfinished tasks. */
+bool run_must_spare(const struct apply_run *run, const cJSON *tasks, const char *name);
 
 /* Gets the right to make one change: a later run makes its plan only after that change. Fails with
  * HIVE_EXIT_CONFLICT if a later run has taken over. */
@@ -41,8 +47,9 @@ enum hive_exit run_claim(struct apply_run *run, const struct cli *cli);
 /* Reports that the run is waiting, and fails as run_claim() does. `*is_sure` becomes false if the leader has
  * changed since the run began, so that it may not know of later runs. */
 enum hive_exit run_check(struct apply_run *run, const struct cli *cli, bool *is_sure);
-/* Adds a job for whose end the run will wait to its next reports, so that later runs spare that job. */
-void run_add_job(struct apply_run *run, const char *name);
+/* Sets the jobs for whose end the run still waits, so that later runs spare them and what they depend on.
+ * `is_awaited` has a flag for each entry of the file. */
+void run_set_jobs(struct apply_run *run, const bool *is_awaited);
 
 /* Records that the run has gone on to change or await the service or job `name`. */
 void run_advance_to(struct apply_run *run, const char *name);

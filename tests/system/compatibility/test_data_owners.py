@@ -215,7 +215,7 @@ def test_only_a_restore_by_this_version_needs_a_confirmation(start_cluster, tmp_
 
 
 def test_a_drone_of_1_4_is_not_asked_to_compare_a_copy(start_cluster):
-    """Such a drone takes the request for one to clone. It would report success, and the changed copy would be deleted."""
+    """Such a drone would take the request for one to clone. It is paused here, so that its refusal cannot hide a request."""
     cluster = start_cluster(queens=1)
     cluster.await_drones(cluster.add_drone("--allow=exec", f"--data-dir={cluster.directory}/old", "--name=first", program=V1_4.program()))
     shop = application(cluster, "shop")
@@ -223,6 +223,8 @@ def test_a_drone_of_1_4_is_not_asked_to_compare_a_copy(start_cluster):
     do(cluster, "down", shop)
     do(cluster, "run", "-w", "--job", "--name=db", "--data", "--", "sh", "-c", 'echo job >> "$HIVE_DATA/starts"')
     copy = cluster.request("GET", "/data/db.1").json()["directory"]
+    cluster.drones[0].pause()
     do(cluster, "apply", shop)
-    await_waiting(cluster, "either could be meant")
+    assert "either could be meant" in await_waiting(cluster, "of its data")
+    cluster.drones[0].resume()
     assert starts(pathlib.Path(cluster.directory, "old", "service-data", copy)) == ["shop", "job"]

@@ -253,9 +253,10 @@ def test_an_apply_lets_a_migration_finish(shop):
 @pytest.mark.slow
 def test_an_apply_with_a_timeout_goes_on_beside_a_long_migration_unless_it_would_stop_it(shop):
     shop.apply(services={"web": program(1)})
-    first = shop.start("--wait", services={"web": program(2, depends_on=["migrate"])}, jobs=shop.migration(2))
+    first = shop.start("--wait", **shop.release(2))
     await_(shop.migrations, "the migration runs")
     assert "try again later" in shop.apply("--timeout=1s", jobs=shop.migration(3), status=6)
+    assert "try again later" in shop.apply("--timeout=1s", services={"db": program(9)}, status=6)
     assert "web: unchanged" in shop.apply("--timeout=1s", services={"web": program(1)})
     shop.finish_migrations()
     assert "a later apply of shop has taken over" in await_end(first, 6)
@@ -393,8 +394,29 @@ def test_a_fix_ends_a_broken_deploy_and_its_repetition(shop):
     await_line(second, "waiting for an earlier apply")
     shop.apply(*WAIT, services={"db": program(2), "web": program(2, depends_on=["db"])})
     await_end(first, 6)
-    await_end(second, 6)
+    assert "db: unchanged" not in await_end(second, 6), "the repetition gets no turn of its own"
     assert shop.versions("db", "web") == [2, 2]
+
+
+@pytest.mark.slow
+def test_a_job_that_the_good_file_leaves_alone_does_not_hold_it_up(shop):
+    bad = shop.start("--wait", services={"web": shop.server(2)}, jobs=shop.migration(2))
+    await_(shop.migrations, "the job runs")
+    await_end(shop.start("--wait", services={"web": program(1)}), 0)
+    await_end(bad, 6)
+    assert shop.task("migrate")["state"] == "running"
+
+
+def test_neither_a_refused_file_nor_a_repetition_without_changes_disturbs_a_slow_deploy(shop):
+    do(shop.cluster, "run", "--name=taken", "--replicas=1", "sleep", "600")
+    shop.apply(services={"former": program(0)})
+    services = {"db": shop.server(0)}
+    slow = shop.start("--wait", "--prune", services=services)
+    await_line(slow, "db: created")
+    assert "waiting" not in shop.apply(services={**services, "taken": program(0)}, status=6)
+    assert "waiting" not in shop.apply("--timeout=5s", services=services)
+    shop.heal_servers()
+    assert "former: stopped" in await_end(slow, 0)
 
 
 @pytest.mark.slow
