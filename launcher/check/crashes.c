@@ -117,7 +117,7 @@ static const char *last_lines(const char *text, int count)
 }
 
 /* Returns a copy of `text` without its numbers. Addresses and times of day count as numbers, but the number
- * of a line after the name of a file, as in "raft.c:12", does not. */
+ * of a line after the name of a file, as in "raft.go:12", does not. */
 static char *remove_numbers(const char *text)
 {
     struct hive_buffer rest = {0};
