@@ -40,6 +40,8 @@ static const struct scene_wording handover_of_unknown =
     {LANES_SIGN_NONE, LANES_LEADING, "the old leader hands over to {candidate}", "handover to {candidate}"};
 static const struct scene_wording no_majority_of_unknown_size =
     {LANES_SIGN_NONE, LANES_BAD, "no winner in term {term}", "no winner"};
+static const struct scene_wording win_among_unknown =
+    {LANES_SIGN_LEADER, LANES_LEADING, "{queen} wins term {term}; other votes may be unreported", "{queen} wins; votes unknown"};
 static const struct scene_wording too_late =
     {LANES_SIGN_NONE, LANES_BAD, "no winner in term {term}: votes came too late", "votes came too late"};
 static const struct scene_wording late_vote =
@@ -95,6 +97,9 @@ static const struct scene_wording *wording_of(const struct election *election,
         return &too_late;
     if (step->kind == ELECTION_NOBODY_WON && !step->members.count)
         return &no_majority_of_unknown_size;
+    /* Without the number of voters, the votes that are drawn need not be a majority of the lanes. */
+    if (step->kind == ELECTION_LEADER && !election->lacks_votes && !election->members.count)
+        return &win_among_unknown;
     if (step->kind == ELECTION_HANDOVER && !step->actors)
         return &handover_of_unknown;
     if (step->kind == ELECTION_HANDOVER && story_follows_removal(step->event))

@@ -237,6 +237,7 @@ static const struct claim_rule row_rules[] = {
     {"@ vote(s|) for @, still in term %", has_voted},
     {"@ vote(s|) for @, which has won", has_voted_for_winner},
     {"@ wins and leads term %", has_won},
+    {"@ wins term %; other votes may be unreported", has_won},
     {"no winner in term %: nobody got % votes", has_no_winner},
     {"split vote in term %: nobody got % votes", is_split},
     {"no winner in term %: votes came too late", came_too_late},

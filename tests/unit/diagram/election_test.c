@@ -425,6 +425,20 @@ TEST(a_vote_whose_voter_an_older_release_does_not_name_is_still_counted)
               " 2.0 ms  |   #   |      q2 wins and leads term 2\n");
 }
 
+/* The winner and one of its voters were removed later, and their events have gone with them. */
+TEST(a_win_among_an_unknown_number_of_voters_says_that_votes_may_be_missing)
+{
+    struct election election = {0};
+    begin();
+    ADD(8, 2, VOTED, 4, 2);
+    ADD(9, 2, FOLLOWS, 4, 2);
+    ADD(900, 4, TERMINATED, 0, 0);
+    draw(&election, 3, 9);
+    assert_int_equal(election.members.count, 0);
+    assert_non_null(strstr(election.lanes.rows[election.lanes.row_count - 1].text, "may be unreported"));
+    election_finish(&election);
+}
+
 TEST(the_removal_of_a_leader_is_the_cause_of_its_handover_even_if_it_is_stopped_first)
 {
     begin();
