@@ -25,6 +25,7 @@
 #include <inttypes.h>
 #include <limits.h>
 #include <sys/param.h>
+#include <unistd.h>
 
 #include "base/json.h"
 #include "cli/tasks/task.h"
@@ -406,8 +407,9 @@ static enum turn judge_turn(struct apply_run *run, struct queue *queue, const cJ
         bool is_complete = !cJSON_IsFalse(hive_json_find(run->answer, "complete"));
         if (is_complete || run->clock_ms - queue->informed_ms >= PATIENCE_MS)
             return TURN_HAS_COME;
-        explain(queue,
-                hive_strdup("waiting a few seconds, until the new leader knows of all earlier applies"));
+        if (isatty(STDERR_FILENO)) /* the wait is short, and most runs are alone */
+            explain(queue,
+                    hive_strdup("waiting a few seconds, until the new leader knows of all earlier applies"));
         return TURN_IS_LATER;
     }
     queue->informed_ms = run->clock_ms;

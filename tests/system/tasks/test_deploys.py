@@ -107,6 +107,12 @@ def await_end(run, status):
     return output
 
 
+def ask_leader(shop, application):
+    """Returns the leader's answer to the report of a run that concerns no other."""
+    report = {"application": application, "phase": "done", "names": [], "jobs": [], "prunes": False}
+    return shop.cluster.request("POST", "/applies", report).json()
+
+
 def update_services_with_data(shop):
     """Gives three services on one drone new files, twice, and checks that each has started with them."""
     command = ["sh", "-c", "cat */version >> $HIVE_DATA/starts; exec sleep 600"]
@@ -274,8 +280,8 @@ def test_the_good_file_stays_if_it_is_applied_during_a_migration(shop, election)
     if election == "before the good file":
         first.send_signal(signal.SIGSTOP)  # so that the later run is the first to reach the new leader
         shop.cluster.queens[0].restart()
-    second = shop.start("--wait", "--prune", services=good)
-    await_line(second, "hive: waiting")
+    second = shop.start("--wait", services=good)
+    await_(lambda: any(run.get("pid") == second.pid for run in ask_leader(shop, "shop")["others"]), "the leader knows the second run")
     first.send_signal(signal.SIGCONT)
     if election == "after the good file":
         shop.cluster.queens[0].restart()
@@ -288,8 +294,7 @@ def test_the_good_file_stays_if_it_is_applied_during_a_migration(shop, election)
 @pytest.mark.slow
 def test_a_leader_knows_all_runs_five_seconds_after_its_election(shop):
     def is_complete():
-        report = {"application": "other", "phase": "done", "names": [], "jobs": [], "prunes": False}
-        return shop.cluster.request("POST", "/applies", report).json()["complete"]
+        return ask_leader(shop, "other")["complete"]
 
     assert is_complete() or shop.cluster.queens[0].health()["term"] > 1
     shop.cluster.queens[0].restart()
