@@ -79,7 +79,7 @@ def test_one_panic_is_explained_once(state, lab):
 @pytest.mark.parametrize("method, named", [
     ("", "applyCh delivered"),
     ("func (rf *Raft) CondInstallSnapshot(int, int, []byte) bool { return true }", "CondInstallSnapshot accepted"),
-    ("func (rf *Raft) CondInstallSnapshot(_, index int, _ []byte) bool { return index > 10 }", None),
+    ("func (rf *Raft) CondInstallSnapshot(int, int, []byte) bool { return rf.me != 0 }", None),
 ], ids=["delivered", "accepted", "only-offered"])
 def test_a_snapshot_that_moves_the_service_backwards_fails_only_a_strict_check(state, lab, method, named):
     state.environment["LAB_FAULT"] = "old-snapshot"
