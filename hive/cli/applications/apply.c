@@ -784,19 +784,19 @@ static enum hive_exit plan_in_turn(struct apply *apply)
 {
     bool has_timeout = apply->wait.deadline_ms != 0;
     for (;;) {
-        bool is_past_timeout, is_harmful = false;
+        bool is_past_timeout;
         enum hive_exit result = run_await_turn(&apply->run, &apply->cli, has_timeout, &is_past_timeout);
         if (has_timeout)
             apply->wait.deadline_ms = hive_clock_monotonic_ms() + apply->cli.timeout_ms;
         if (!result)
             result = make_plan(apply);
         if (!result)
-            result = check_jobs_of_others(apply, &is_harmful);
-        if (result || !is_harmful)
+            result = check_jobs_of_others(apply, &apply->run.has_harmful_plan);
+        if (result || !apply->run.has_harmful_plan)
             return result;
         if (is_past_timeout)
             return cli_fail(HIVE_EXIT_CONFLICT, "nothing was changed: try again later");
-        cli_pause(cli_longer_pause(100)); /* the job has begun just now */
+        cli_pause(cli_longer_pause(100)); /* the next round waits for that job */
     }
 }
 

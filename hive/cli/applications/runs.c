@@ -360,7 +360,9 @@ static struct obstacle find_obstacle(const struct apply_run *run, const struct q
     struct run_report other;
     for (const cJSON *position = NULL; next_earlier(run, &position, &other);) {
         const cJSON *job = find_job_of(run, &other, tasks);
-        bool holds_up = is_ahead(run, queue, &other) || (job && !has_same_file(run, &other));
+        /* The same file changes nothing that the job needs, unless another command has changed it since. */
+        bool could_end_job = job && (run->has_harmful_plan || !has_same_file(run, &other));
+        bool holds_up = is_ahead(run, queue, &other) || could_end_job;
         if (holds_up && (!first.exists || other.number < first.run.number))
             first = (struct obstacle){.exists = true, .run = other, .job = job};
     }

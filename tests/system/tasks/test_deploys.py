@@ -269,6 +269,17 @@ def test_an_apply_with_a_timeout_goes_on_beside_a_long_migration_unless_it_would
     assert shop.versions("web") == [1] and shop.migrations() == ["begin 2", "end 2"]
 
 
+def test_the_same_file_waits_only_until_its_timeout_if_it_would_change_what_a_running_migration_needs(shop):
+    first = shop.start("--wait", jobs=shop.migration(1, depends_on=["db"]), services={"db": program(0)})
+    await_(shop.migrations, "the migration runs")
+    do(shop.cluster, "scale", "db", "2")
+    second = shop.start("--wait", "--timeout=2s", jobs=shop.migration(1, depends_on=["db"]), services={"db": program(0)})
+    assert "waiting for the running job migrate" in await_end(second, 9)
+    assert shop.task("db")["replicas"] == 2
+    shop.finish_migrations()
+    await_end(first, 0)
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("election", ["none", "before the good file", "after the good file"])
 def test_the_good_file_stays_if_it_is_applied_during_a_migration(shop, election):
