@@ -394,12 +394,19 @@ def test_a_kept_cluster_without_data_forms_anew(state):
 # ---- words for nodes ----
 
 
+def is_agreed(leaders):
+    return len(leaders) == 1 and all(leaders)
+
+
 def test_leader_follower_and_random_are_looked_up_for_each_request(state):
     start(state)
     leader, wrong = leader_of(state, "q1"), {"pid": 1}
     assert control(state, "POST", "/nodes/leader/kill", wrong)[0] == control(state, "POST", "/nodes/leader/wipe", wrong)[0] == 409
     name = re.match(r"(q\d) \(chosen as 'leader'\) is paused", state.order("pause", "leader"))[1]
     assert address(state, name) == leader
+    # The launcher waits 3 s for a leader. The longer timers of a sanitized build let an election take more.
+    other = "q2" if name == "q1" else "q1"
+    await_(lambda: leader_of(state, other) not in (None, "", leader), "the other queens have elected a leader")
     second = re.match(r"(q\d) \(chosen as 'leader'\) is paused", state.order("pause", "leader"))
     assert second and second[1] != name
     assert "there is no leader" in state.order("kill", "leader", status=6)
@@ -408,6 +415,7 @@ def test_leader_follower_and_random_are_looked_up_for_each_request(state):
     state.order("resume", name)
     assert re.match(r"q\d \(chosen as 'random'\) is running", state.order("resume", "random"))
     assert "no suitable node" in state.order("resume", "random", status=6)
+    await_(lambda: is_agreed({leader_of(state, queen) for queen in ("q1", "q2", "q3")}), "all queens follow one leader")
     assert re.match(r"q\d \(chosen as 'follower'\) is stopped", state.order("stop", "follower"))
     status, answer = control(state, "POST", "/nodes/leader/restart")
     assert status == 200 and answer["target"] == "leader" and answer["node"]["starts"] == 2
