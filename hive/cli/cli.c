@@ -63,8 +63,8 @@ static void mention_local_cluster(void)
     hive_cluster_file_finish(&cluster_file);
 }
 
-/* The message of a queen may quote untrusted input, so it is escaped. */
-/* Prints "hive: MESSAGE" on standard error. Returns the message as it was printed, which the caller frees. */
+/* Prints "hive: MESSAGE" on standard error. The message of a queen may quote untrusted input, so it is
+ * escaped. Returns the message as it was printed, which the caller frees. */
 __attribute__((format(printf, 1, 0))) static char *print_message(const char *format, va_list arguments)
 {
     struct hive_buffer message = {0}, line = {0};

@@ -415,8 +415,8 @@ bool diagnosis_only_lacks_leader(const struct model *model, const struct summary
            !diagnosis_has_faults(model, node) && !has_own_problem(&node->health);
 }
 
-/* Writes from which nodes the queen is cut off, in the longest form that fits into `columns`. Drones are named
- * only if no link to a queen is cut. Returns false if no link of the queen is cut. */
+/* Writes from which nodes the queen is cut off, in the longest form that fits into `columns`. Drones are
+ * named only if no link to a queen is cut. Returns false if no link of the queen is cut. */
 static bool write_cut_links(const struct model *model, const struct node *queen, int columns, char *text,
                             size_t bytes)
 {

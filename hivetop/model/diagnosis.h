@@ -42,8 +42,8 @@ void diagnosis_make(const struct model *model, const struct summary *summary, st
 bool diagnosis_of_node(const struct model *model, const struct summary *summary, const struct node *node,
                        char *text, size_t bytes);
 
-/* Like diagnosis_of_node, but for people. The cut links of a queen are one phrase that fits into `columns`, such
- * as "cut off from q3, q4". Only problems that do not follow from the cut come after it. */
+/* Like diagnosis_of_node, but for people. The cut links of a queen are one phrase that fits into `columns`,
+ * such as "cut off from q3, q4". Only problems that do not follow from the cut come after it. */
 bool diagnosis_note(const struct model *model, const struct summary *summary, const struct node *node,
                     int columns, char *text, size_t bytes);
 

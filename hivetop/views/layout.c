@@ -89,8 +89,8 @@ static bool has_commits(const struct model *model, const struct ui *ui)
     return model->load.rate > 0 || commits >= (ui_is_for_scripts(ui) ? SCRIPT_COMMITS_MIN : COMMITS_MIN);
 }
 
-/* Returns true if the queens report the terms of their logs. While they start, their logs are still empty, but
- * the panel gets its place, so that the picture below it need not move. */
+/* Returns true if the queens report the terms of their logs. While they start, their logs are still empty,
+ * but the panel gets its place, so that the picture below it need not move. */
 static bool has_terms(const struct model *model)
 {
     bool has_entries = false, is_any_alive = false;
