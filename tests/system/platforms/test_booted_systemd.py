@@ -115,7 +115,7 @@ def test_install_join_kill_reboot_new_secrets_and_purge(machines):
     third.do("rm /etc/hive/drone-token")  # as on a machine whose token was in hive.conf
     for machine in machines:
         machine.do("\n".join(steps(4)[0]).replace("editor ", f"echo {new_token} >"))
-        assert machine.do("stat -c '%a %U' /etc/hive/drone-token") == "600 hive-drone"
+        assert machine.do("stat -c '%a %U' /etc/hive/drone-token").split() == ["600", "hive-drone"]
     first.do("\n".join(steps(5)[0]))
     await_whole(third)
     for machine in machines:
