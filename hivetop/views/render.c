@@ -51,7 +51,11 @@ bool render(const struct model *model, struct ui *ui, int columns, int rows, boo
 {
     struct last_election last = {0};
     struct view view = {
-        .model = model, .ui = ui, .all = {0, 0, columns, rows}, .election = {&last.election, &last.write}};
+        .model = model,
+        .ui = ui,
+        .all = {0, 0, columns, rows},
+        .election = {.election = &last.election, .write = &last.write},
+    };
     struct notice notice;
     summary_of(model, &view.summary);
     diagnosis_make(model, &view.summary, &view.diagnosis);
