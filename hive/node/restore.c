@@ -127,7 +127,7 @@ int node_restore(const char *directory, const char *backup, const char *address,
             hive_log_info("once the machines have joined, put the data back and start the tasks",
                           LOG_S("command", command));
         free(command);
-        char *other = code ? NULL : backup_folder_describe_other_data(backup);
+        char *other = code ? NULL : backup_folder_describe_other_choice(backup);
         if (other)
             hive_log_warning("the folder has other data", LOG_S("detail", other));
         free(other);

@@ -248,7 +248,7 @@ static int check_backup(const char *backup, char **snapshot, struct hive_error *
         return hive_error_set(error, -errno, "cannot read the backup '%s': %s", path, strerror(errno));
     if (!S_ISREG(status.st_mode))
         return hive_error_set(error, -EINVAL, "the backup %s is not a regular file", path);
-    char *other = backup_folder_describe_other_data(backup);
+    char *other = backup_folder_describe_other_choice(backup);
     if (other)
         fprintf(stderr, "launcher: warning: %s\n", other);
     free(other);

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "base/file.h"
 #include "base/json.h"
 #include "cli/tasks/save_target.h"
 #include "client/backup_folder.h"
@@ -17,20 +18,27 @@
 #define SUMS_BYTES   ((size_t)64 * 1024 * 1024)
 #define SHA256_BYTES 32
 
-/* Returns an object with the name of each file that the backup must have. The value is the size that
- * contents.json records for the file, or null. */
-static cJSON *list_files(const cJSON *contents)
+/* Returns an object with the name of each archive that the backup must have. The value is the size that
+ * contents.json records for the archive. */
+static cJSON *list_archives(const cJSON *contents)
 {
-    static const char *const authority[] = {"tls/ca.pem", "tls/ca-key.pem", "tls/token"};
     cJSON *files = cJSON_CreateObject();
     const cJSON *entry, *entries = hive_json_find(contents, "data");
-    cJSON_AddNullToObject(files, BACKUP_CONTENTS);
-    cJSON_AddNullToObject(files, BACKUP_SNAPSHOT);
     cJSON_ArrayForEach(entry, entries) {
         char *path = backup_folder_archive(".", json_text(entry, "name"));
         cJSON_AddNumberToObject(files, path + strlen("./"), (double)cli_number(entry, "archive_bytes"));
         free(path);
     }
+    return files;
+}
+
+/* The same as list_archives, but for all files. The value is null for a file without a recorded size. */
+static cJSON *list_files(const cJSON *contents)
+{
+    static const char *const authority[] = {"tls/ca.pem", "tls/ca-key.pem", "tls/token"};
+    cJSON *files = list_archives(contents);
+    cJSON_AddNullToObject(files, BACKUP_CONTENTS);
+    cJSON_AddNullToObject(files, BACKUP_SNAPSHOT);
     if (cJSON_IsTrue(hive_json_find(contents, "has_authority")))
         for (size_t i = 0; i < sizeof authority / sizeof *authority; i++)
             cJSON_AddNullToObject(files, authority[i]);
@@ -106,7 +114,8 @@ static enum hive_exit check_file(const char *directory, const cJSON *file, const
     return status;
 }
 
-enum hive_exit backup_sums_check(const char *directory, const cJSON *contents)
+/* Checks the entries of `files`, as backup_sums_check describes. Takes ownership of `files`. */
+static enum hive_exit check_files(const char *directory, cJSON *files)
 {
     struct hive_buffer sums = {0};
     struct hive_error error;
@@ -116,7 +125,6 @@ enum hive_exit backup_sums_check(const char *directory, const cJSON *contents)
     if (result && result != -ENOENT)
         status = cli_fail(HIVE_EXIT_FAILED, "%s", error.message);
     const char *text = sums.data ? sums.data : "";
-    cJSON *files = list_files(contents);
     for (const cJSON *file = files->child; file; file = file->next)
         if (check_file(directory, file, result ? NULL : text))
             status = HIVE_EXIT_FAILED;
@@ -124,4 +132,16 @@ enum hive_exit backup_sums_check(const char *directory, const cJSON *contents)
     hive_buffer_finish(&sums);
     free(path);
     return !status && result ? HIVE_EXIT_INCOMPLETE : status;
+}
+
+enum hive_exit backup_sums_check(const char *directory, const cJSON *contents)
+{
+    return check_files(directory, list_files(contents));
+}
+
+enum hive_exit backup_sums_check_archives(const char *directory, const cJSON *contents)
+{
+    if (!file_exists_in(directory, BACKUP_SUMS))
+        return HIVE_EXIT_OK;
+    return check_files(directory, list_archives(contents));
 }

@@ -6,6 +6,7 @@
 #include <sys/stat.h>
 
 #include "base/json.h"
+#include "cli/cluster/backup_sums.h"
 #include "cli/seek.h"
 #include "cli/tasks/data_hold.h"
 #include "cli/tasks/data_transfers.h"
@@ -93,6 +94,22 @@ static int read_contents(struct restore *restore, struct hive_error *error)
         free(path);
     }
     return result;
+}
+
+/* Fails if an archive is not the one that was saved. The checks within an archive cannot notice that it is a
+ * whole archive of another backup. */
+static enum hive_exit check_archives(const struct restore *restore)
+{
+    cJSON *contents = backup_folder_read(restore->directory, NULL);
+    enum hive_exit status = backup_sums_check_archives(restore->directory, contents);
+    cJSON_Delete(contents);
+    if (status)
+        return cli_fail(
+            HIVE_EXIT_FAILED,
+            "nothing was restored: copy the backup again. To restore its files as they are, move " BACKUP_SUMS
+            " out of %s",
+            restore->directory);
+    return HIVE_EXIT_OK;
 }
 
 /* Waits for a leader, and fails if the cluster is the one that was saved. In that cluster, a drone that is
@@ -329,13 +346,15 @@ static int restore_all(struct restore *restore)
     restore->directory = backup_folder_find(restore->cli.arguments.items[0], &error);
     if (!restore->directory || read_contents(restore, &error))
         return cli_fail(HIVE_EXIT_FAILED, "%s", error.message);
-    char *other = backup_folder_describe_other_data(restore->directory);
+    char *other = backup_folder_describe_other_choice(restore->cli.arguments.items[0]);
     if (other)
         cli_notice("warning: %s", other);
     free(other);
     int status = check_cluster(restore);
     if (!status)
         status = choose_drones(restore);
+    if (!status)
+        status = check_archives(restore);
     for (size_t i = 0; i < restore->count && !status; i++)
         status = put_back(restore, &restore->entries[i]);
     if (!status)

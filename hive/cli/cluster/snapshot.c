@@ -4,6 +4,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <inttypes.h>
 #include <poll.h>
 #include <sys/stat.h>
@@ -144,7 +145,10 @@ static enum hive_exit verify_directory(const struct snapshot *snapshot, const ch
     struct queen_data data;
     struct hive_error error = {{0}};
     if (queen_data_load(path, false, &data, &error))
-        return cli_fail(HIVE_EXIT_FAILED, "%s", error.message);
+        return cli_fail(HIVE_EXIT_FAILED, "%s%s", error.message,
+                        file_exists_in(path, DIRECTORY_IDENTITY_NAME)
+                            ? ""
+                            : "; it has no backup of 'hive backup' either");
     enum hive_exit exit_status = print_file(snapshot, path, "good:", &data.end);
     queen_data_finish(&data);
     return exit_status;
@@ -161,6 +165,24 @@ static bool is_backup_folder(const char *path)
            (has_backups || file_exists_in(path, BACKUP_CONTENTS) || file_exists_in(path, BACKUP_SUMS));
 }
 
+/* Names the data that a backup has left out. Returns true if a restored service would lack some of it. That
+ * is not so for an original, because its service has continued with the heir's copy. */
+static bool report_left_out(const cJSON *contents)
+{
+    bool lacks_data = false;
+    const cJSON *entry, *left_out = hive_json_find(contents, "left_out");
+    cJSON_ArrayForEach(entry, left_out) {
+        const char *name = json_text(entry, "name");
+        const char *last = json_text(entry, "last_backup");
+        if (*last)
+            cli_notice("%s was left out; it was last saved in %s, which was not checked", name, last);
+        else
+            cli_notice("%s was left out, and no earlier backup in its folder had it", name);
+        lacks_data |= !*json_text(entry, "copied_for");
+    }
+    return lacks_data;
+}
+
 /* Checks all files of the backup in `directory`, and loads its snapshot into `content`. */
 static enum hive_exit check_backup(const char *directory, struct raft_snapshot *content)
 {
@@ -168,9 +190,7 @@ static enum hive_exit check_backup(const char *directory, struct raft_snapshot *
     cJSON *contents = backup_folder_read(directory, &error);
     if (!contents)
         return cli_fail(HIVE_EXIT_FAILED, "cannot use %s/" BACKUP_CONTENTS ": %s", directory, error.message);
-    const cJSON *entry, *left_out = hive_json_find(contents, "left_out");
-    cJSON_ArrayForEach(entry, left_out)
-        cli_notice("%s was left out when this backup was made", json_text(entry, "name"));
+    bool lacks_data = report_left_out(contents);
     enum hive_exit status = backup_sums_check(directory, contents);
     char *path = hive_format("%s/" BACKUP_SNAPSHOT, directory);
     if (status != HIVE_EXIT_FAILED && queen_verify_backup(path, content, &error))
@@ -180,6 +200,10 @@ static enum hive_exit check_backup(const char *directory, struct raft_snapshot *
                  "%s has a good snapshot, and all its files with their sizes. It has no " BACKUP_SUMS
                  ", like backups from before 1.6.0, so only a restore can check the contents of those files",
                  directory);
+    if (!status && lacks_data)
+        status = cli_fail(HIVE_EXIT_INCOMPLETE,
+                          "the files of %s are intact, but it cannot restore the data that was left out",
+                          directory);
     free(path);
     cJSON_Delete(contents);
     return status;
@@ -196,7 +220,7 @@ static enum hive_exit verify_backup(const struct snapshot *snapshot, const char 
     enum hive_exit status = check_backup(directory, content);
     if (!status)
         status = print_file(snapshot, directory, "good:", content);
-    char *other = backup_folder_describe_other_data(directory);
+    char *other = backup_folder_describe_other_choice(path);
     if (other)
         cli_notice("warning: %s", other);
     free(other);
@@ -219,7 +243,11 @@ static enum hive_exit verify(const struct snapshot *snapshot, const char *path)
     int result = exists ? hive_file_check_owner(path, &error) : 0; /* as --restore does */
     if (!result)
         result = queen_verify_backup(path, content, &error);
-    if (result)
+    if (result && exists && fnmatch("*.tar", path, 0) == 0)
+        exit_status = cli_fail(HIVE_EXIT_FAILED,
+                               "%s. If it is the data of a service in a backup, verify its folder instead",
+                               error.message);
+    else if (result)
         exit_status = cli_fail(HIVE_EXIT_FAILED, "%s", error.message);
     else
         exit_status = print_file(snapshot, path, "good:", content);

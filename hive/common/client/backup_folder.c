@@ -117,7 +117,26 @@ static const char *find_lacking(const cJSON *own, const cJSON *other)
     return NULL;
 }
 
-char *backup_folder_describe_other_data(const char *backup)
+/* Returns a sentence that names a backup in `folder` with a later date than that of the highest number, or
+ * NULL. Two folders that were copied into one have such backups. */
+static char *describe_later_date(const char *folder)
+{
+    struct hive_strings names = {0};
+    char *sentence = NULL;
+    backup_folder_list(folder, &names);
+    const char *chosen = names.count ? names.items[names.count - 1] : NULL, *latest = chosen;
+    for (size_t i = 0; i < names.count; i++)
+        if (strcmp(strchr(names.items[i], '_'), strchr(latest, '_')) > 0)
+            latest = names.items[i];
+    if (latest != chosen)
+        sentence = hive_format("%s/%s has a later date than %s, which counts as the newest by its number: "
+                               "name the backup that you mean",
+                               folder, latest, chosen);
+    hive_strings_finish(&names);
+    return sentence;
+}
+
+char *backup_folder_describe_other_choice(const char *backup)
 {
     struct hive_strings names = {0};
     char *directory = backup_folder_find(backup, NULL), *sentence = NULL;
@@ -141,7 +160,7 @@ char *backup_folder_describe_other_data(const char *backup)
     cJSON_Delete(own);
     free(folder);
     free(directory);
-    return sentence;
+    return sentence ? sentence : describe_later_date(backup);
 }
 
 char *backup_folder_archive(const char *directory, const char *name)

@@ -34,8 +34,9 @@ char *backup_folder_next_command(const char *snapshot);
 
 /* Looks beside the backup that backup_folder_find chooses for the newest one of another cluster with data
  * that the chosen one lacks. That finds the real backups behind one of a cluster that was started empty by
- * mistake. Returns a sentence that names the other backup and such data, or NULL. The caller frees it. */
-char *backup_folder_describe_other_data(const char *backup);
+ * mistake. If `backup` is a folder of backups, also looks for one with a later date than the chosen one.
+ * Returns a sentence that names the other backup, or NULL. The caller frees it. */
+char *backup_folder_describe_other_choice(const char *backup);
 
 /* Returns the entry of a backup's contents.json for the data with this full name, or NULL. */
 const cJSON *backup_folder_find_entry(const cJSON *contents, const char *name);

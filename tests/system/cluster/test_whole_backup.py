@@ -181,6 +181,9 @@ def test_data_whose_drone_is_away_can_be_left_out(shop, start_cluster, tmp_path)
         assert f"left out db.1, which was last saved in {whole.name}" in shop.do("backup", "--keep=1", *advice, folder)
     assert [path.name[:6] for path in backups(folder)] == ["000002", "000004"], "--keep spares the only copy"
     shop.cluster.stop()
+    verified = hive("snapshot", "verify", str(folder))
+    assert verified.returncode == 8 and not verified.stdout, verified
+    assert f"/db.1 was left out; it was last saved in {whole.name}" in verified.stderr.decode()
 
     new = Shop(start_cluster, folder)
     restored = verb(new.cluster, "restore", "--json", str(folder))
@@ -317,3 +320,35 @@ def test_verify_finds_any_damage_of_a_backup_without_a_cluster(shop, tmp_path):
     shop.cluster.stop()
     assert_all_damage_is_found(folder, {"contents.json", "snapshot", "db.1.tar", "SHA256SUMS"})
     subprocess.run(["sha256sum", "--check", "--quiet", "SHA256SUMS"], cwd=backups(folder)[-1], check=True)
+
+
+def test_a_restore_refuses_the_archive_of_another_night(shop, start_cluster, tmp_path):
+    folder = tmp_path / "backups"
+    for rows in "old rows", "new rows":
+        (shop.files() / "table").write_text(rows)
+        shop.do("backup", folder)
+    shop.cluster.stop()
+    older, newer = (backup / "db.1.tar" for backup in backups(folder))
+    assert older.stat().st_size == newer.stat().st_size
+    shutil.copy(older, newer)
+    new = Shop(start_cluster, folder)
+    refusal = new.do("restore", folder, status=1)
+    assert f"{newer} does not match its checksum" in refusal and "move SHA256SUMS" in refusal
+    assert not list(new.root.glob("data*/*/*/files/table"))
+    newer.with_name("SHA256SUMS").rename(tmp_path / "sums")
+    new.do("restore", folder)
+    assert (new.files() / "table").read_text() == "old rows"
+
+
+def test_verify_names_a_later_backup_with_a_lower_number_and_what_is_no_backup(shop, tmp_path):
+    folder = tmp_path / "backups"
+    folder.mkdir()
+    assert b"no backup" in hive("snapshot", "verify", str(folder)).stderr
+    for _ in range(2):
+        shop.do("backup", folder)
+    first, second = backups(folder)
+    assert not hive("snapshot", "verify", str(folder)).stderr
+    later = first.rename(folder / "000001_2999-01-01_0300")  # as from a folder on a new disk
+    assert f"{later} has a later date" in hive("snapshot", "verify", str(folder)).stderr.decode()
+    assert not hive("snapshot", "verify", str(second)).stderr
+    assert b"verify its folder" in hive("snapshot", "verify", str(second / "db.1.tar")).stderr
