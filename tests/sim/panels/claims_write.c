@@ -220,13 +220,15 @@ static int leader_of(const struct claim *claim)
     return claim_queen(leader ? leader : claim->names[0]); /* without a leader, the claim is false */
 }
 
-/* True if the leader has had this next index for the follower by the time of the claim. */
+/* True if the leader has had this next index for the follower by the time of the claim, in its term of that
+ * time. A leader that is resumed handles all waiting messages in one moment, and the last of them can end its
+ * term. So the term with which that moment has begun counts, too. */
 static bool had_next_index(const struct claim *claim, int leader, int follower)
 {
-    raft_term term = truth_at(leader, claim->time_us)->term;
+    raft_term term = truth_at(leader, claim->time_us - 1)->term;
     for (const struct truth_state *state = truth_at(leader, claim->time_us); state->is_up; state--) {
         /* A leader that has just sent entries is already further. */
-        if (state->next[follower] == claim->numbers[0] && state->term == term)
+        if (state->next[follower] == claim->numbers[0] && state->term >= term)
             return true;
     }
     return false;
