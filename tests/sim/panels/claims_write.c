@@ -365,7 +365,7 @@ static void check_lanes(const struct claim *claim, const struct write_diagram *w
 {
     uint64_t others = TRUTH_BIT(write_of(claim)->author);
     if (!write->members.voters) /* then it cannot tell learners from voters */
-        others |= truth_at(write_of(claim)->author, write_of(claim)->appended_us)->members;
+        others |= write_of(claim)->members;
     for (const struct write_step *step = write->steps; step < write->steps + write->count; step++)
         if (step->kind == WRITE_REQUEST || step->kind == WRITE_REDIRECT)
             others |= claim_queens_of(claim, step->actors);
@@ -386,7 +386,7 @@ void claims_check_write(const struct write_diagram *write)
                           .context = write->title};
     const struct truth_write *fate = write_of(&claim);
     if (fate->index)
-        claim.voters = truth_at(fate->author, fate->appended_us)->voters;
+        claim.voters = fate->voters;
     else
         claim.voters = voters_of_cluster(fate->sent_us);
     if (write->index)

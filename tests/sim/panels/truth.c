@@ -17,10 +17,11 @@ static int number_of(struct world *world, raft_id id)
     return node ? (int)node->number : 0;
 }
 
-/* Looks for the user's writes among the entries that a leader has appended after the index `known`. */
-static void find_new_writes(const struct node *node, const struct raft *raft, raft_index known)
+/* Looks for the user's writes among the entries that a leader has appended between two states. */
+static void find_new_writes(const struct node *node, const struct raft *raft,
+                            const struct truth_state *before, const struct truth_state *after)
 {
-    for (raft_index index = known + 1; index <= raft_last_index(raft); index++) {
+    for (raft_index index = before->last + 1; index <= raft_last_index(raft); index++) {
         const struct raft_entry *entry = raft_entry_at(raft, index);
         struct fsm_command command;
         char value[8] = "";
@@ -37,6 +38,10 @@ static void find_new_writes(const struct node *node, const struct raft *raft, ra
         write->term = entry->term;
         write->appended_us = truth.now_us;
         write->author = (int)node->number;
+        bool precedes_change = index < raft_configuration(raft)->index;
+        const struct truth_state *at_append = precedes_change ? before : after;
+        write->voters = at_append->voters;
+        write->members = at_append->members;
     }
 }
 
@@ -93,7 +98,7 @@ static void read_raft(struct node *node, struct truth_state *state)
         state->next[number_of(node->world, peers[i].id)] = peers[i].next;
         state->match[number_of(node->world, peers[i].id)] = peers[i].match;
     }
-    find_new_writes(node, raft, before->last);
+    find_new_writes(node, raft, before, state);
     for (struct truth_write *write = truth.writes; write < truth.writes + TRUTH_WRITES; write++)
         if (write->index)
             decide_write(write, raft);

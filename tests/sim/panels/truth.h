@@ -49,6 +49,8 @@ struct truth_write {
     raft_term term;
     int author;
     int64_t appended_us;
+    /* The author's voters and members when it appended the entry. A change can follow in the same moment. */
+    uint64_t voters, members;
     /* When its entry was first committed, or another one at its index. */
     int64_t committed_us, overruled_us;
     bool is_acknowledged;
