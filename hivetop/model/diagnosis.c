@@ -843,6 +843,8 @@ static void judge_working(const struct model *model, const struct summary *summa
     else if (summary->spare == 0 && !is_complete)
         set(diagnosis, SEVERITY_WARNING, "AT RISK", "one more failure %s all writes",
             summary->queens_unseen || model->has_cut_links ? "may stop" : "stops");
+    else if (!is_complete && quorum_has_cut_followers(model, summary))
+        set(diagnosis, SEVERITY_WARNING, "DEGRADED", "not all is well");
     else if (!is_complete)
         set(diagnosis, SEVERITY_WARNING, "DEGRADED", "the cluster survives %d more failure%s", summary->spare,
             plural);

@@ -577,6 +577,28 @@ bool quorum_exists(const struct model *model, const struct summary *summary)
     return has_quorum(model, summary, NULL);
 }
 
+static bool is_voter_in_contact(const struct model *model, const struct summary *summary,
+                                const struct node *node)
+{
+    bool works = is_up(node) || (summary->leader && is_led_elsewhere(model, summary, node));
+    return works && has_vote(summary, node) && is_in_contact(model, summary, node);
+}
+
+bool quorum_has_cut_followers(const struct model *model, const struct summary *summary)
+{
+    for (size_t i = 0; i < model->queen_count; i++) {
+        const struct node *one = model->nodes[i];
+        if (!is_voter_in_contact(model, summary, one))
+            continue;
+        for (size_t j = 0; j < i; j++) {
+            const struct node *other = model->nodes[j];
+            if (quorum_is_cut(one, other) && is_voter_in_contact(model, summary, other))
+                return true;
+        }
+    }
+    return false;
+}
+
 bool quorum_is_lost_by(const struct model *model, const struct action *action)
 {
     struct summary summary;

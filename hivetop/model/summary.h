@@ -103,6 +103,10 @@ bool summary_is_voter(const struct summary *summary, const struct node *node);
 /* A voter reaches a majority, itself included. */
 bool quorum_exists(const struct model *model, const struct summary *summary);
 
+/* Returns true if a link is cut between two voters that both work with the leader. Then `spare` holds only
+ * while this leader lasts, because the others may be unable to elect a new one. */
+bool quorum_has_cut_followers(const struct model *model, const struct summary *summary);
+
 /* A queen reaches a majority now, and none would after the action. */
 bool quorum_is_lost_by(const struct model *model, const struct action *action);
 

@@ -173,6 +173,22 @@ TEST(links_that_were_healed_while_a_node_is_down_are_not_cut)
     assert_string_equal(diagnosis.text, "the cluster survives 1 more failure: q2 is down");
 }
 
+/* Without q1, no queen would reach three of five. */
+TEST(no_failure_is_promised_to_be_survived_if_links_between_followers_are_cut)
+{
+    struct model *model = calm_model(scene, 5, 3);
+    struct summary summary;
+    struct diagnosis diagnosis;
+    fail_nodes(model, "q5");
+    cut_links(model, "q2", "34");
+    cut_links(model, "q3", "24");
+    cut_links(model, "q4", "23");
+    summary_of(model, &summary);
+    diagnosis_make(model, &summary, &diagnosis);
+    assert_string_equal(diagnosis.label, "DEGRADED");
+    assert_string_equal(diagnosis.text, "not all is well: q5 is down, 3 links are cut");
+}
+
 TEST(without_drones_the_tasks_that_wait_are_counted)
 {
     static const char *const texts[] = {"no task can run", "a task waits, and none can run",
