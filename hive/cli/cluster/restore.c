@@ -316,9 +316,9 @@ static void warn_of_left_out(const struct restore *restore)
         const char *name = json_text(entry, "name");
         const char *last = json_text(entry, "last_backup");
         /* The command has the full name, since the name alone may mean an heir of this data. */
-        cli_notice(
-            "warning: this backup has left out %s, so it needs its old drone, or 'hive data restore %s'%s%s",
-            name, name, *last ? " with its file in " : "", last);
+        cli_notice("warning: this backup has left out %s, so it needs its old drone, or 'hive data restore "
+                   "%s FILE'%s%s",
+                   name, name, *last ? " with its file in " : "", last);
     }
 }
 

@@ -188,7 +188,7 @@ def test_data_whose_drone_is_away_can_be_left_out(shop, start_cluster, tmp_path)
     new = Shop(start_cluster, folder)
     restored = verb(new.cluster, "restore", "--json", str(folder))
     assert restored.returncode == 0
-    assert f"left out /db.1, so it needs its old drone, or 'hive data restore /db.1' with its file in {whole.name}" in restored.stderr.decode()
+    assert f"left out /db.1, so it needs its old drone, or 'hive data restore /db.1 FILE' with its file in {whole.name}" in restored.stderr.decode()
     assert [entry["name"] for entry in json.loads(restored.stdout)["left_out"]] == ["/db.1", "/dump.1"]
     await_waiting(new.cluster, "its data is on")
     new.do("data", "restore", "db.1", whole / "db.1.tar", new.fast.address)
