@@ -217,6 +217,14 @@ void script_late_votes(struct trial *trial)
     clients_try(trial, GET, 1, ONLY(candidate), trial_patience_ms(CHANCE_MS));
 }
 
+/* Starts the voters, and returns false if one of the replicas `watched` has begun an election meanwhile. */
+static bool start_before_timeouts(struct trial *trial, unsigned voters, unsigned watched)
+{
+    trial->traffic.broadcasters = 0;
+    trial_start(trial, voters);
+    return !(trial->traffic.broadcasters & watched);
+}
+
 /* Restarts the voters between the requests of two candidates, to see whether they have stored their votes.
  * The second candidate is paused during the first election, so it asks for the same term. Voters that wait
  * for its request may time out, and so may the candidate if the voters start slowly. So attempts alternate
@@ -228,17 +236,18 @@ void script_restarted_voters(struct trial *trial)
     struct campaign first = {one, voters, GOAL_SILENCE, .witness = ONLY(old),
                              .is_single = !trial->traffic.has_pre_votes};
     struct campaign second = {other, voters, GOAL_COMMIT, .is_single = true};
+    bool is_in_time = true;
     trial_pause(trial, ONLY(other));
     if (trial->settings->attempt % 2) { /* some voters ignore candidates as long as they know a leader */
         trial_set_links(trial, ALL, 0);
         trial_kill(trial, voters);
-        trial_start(trial, voters);
+        is_in_time = start_before_timeouts(trial, voters, voters | ONLY(one));
     }
     if (!trial_expect(trial, campaign_run(trial, &first), "the first candidate was not elected"))
         return;
     trial_kill(trial, voters);
     if (trial->settings->attempt % 2)
-        trial_start(trial, voters);
+        is_in_time &= start_before_timeouts(trial, voters, voters);
     trial_pause(trial, 0);
     if (campaign_run(trial, &second)) {
         clients_try(trial, PUT, 1, ONLY(other), trial_patience_ms(CHANCE_MS));
@@ -250,4 +259,6 @@ void script_restarted_voters(struct trial *trial)
         return;
     trial_expect(trial, !second.was_overtaken, "another election began before the voters answered");
     trial_expect(trial, first.term == second.term, "the candidates were in different terms");
+    if (!second.term) /* the messages show no terms, so the comparison above says nothing */
+        trial_expect(trial, is_in_time, "an election began while the voters were starting");
 }

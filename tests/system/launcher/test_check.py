@@ -118,6 +118,14 @@ def test_elections_are_steered_if_leaders_send_entries_only_after_a_reply(state,
 
 
 @pytest.mark.slow
+def test_a_forgotten_vote_does_not_pass_because_the_program_starts_slowly(state):
+    """A replica times out while the voters start, and the encoded messages do not show its new term."""
+    pathlib.Path("slow.sh").write_text(f'sleep 3; exec {replica("forget-vote", "encode")} "$@"')
+    found = check(state, f"sh {os.path.abspath('slow.sh')}", "restarted-voters", "--keeps-state", "--protocol=maelstrom", "--timeout=1m")
+    assert found["result"] in ("not_tested", "broken"), found
+
+
+@pytest.mark.slow
 def test_two_leaders_are_the_heading_and_the_rule_is_not_guessed(state):
     for _ in range(4):  # an election that the scenario did not plan can hide the bug
         text = run(state, "launcher", "check", "--only=two-candidates", replica("vote-twice")).stdout
