@@ -13,7 +13,8 @@ import os
 from shell import Wrong
 
 BROKEN_S = 9999
-NOTE = 'note() { echo "$(date +%s) $1 $$ $2" >>"$HIVE_STORY/record"; }'
+# The signal that stops a program can also end the command date, which then prints nothing.
+NOTE = 'note() { until now=$(date +%s); do :; done; echo "$now $1 $$ $2" >>"$HIVE_STORY/record"; }'
 SERVER = ["sh", "-c", f"""{NOTE}; part=$0=$VERSION; delay=$HIVE_STORY/delay-$part; trap 'note ended $part; exit' TERM
 touch "$HIVE_STORY/started-$VERSION"
 if [ -e "$delay" ]; then sleep $(cat "$delay") & wait; rm "$delay"; fi
