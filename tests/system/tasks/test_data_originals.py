@@ -53,7 +53,7 @@ def test_the_advice_for_an_original_that_was_left_out_spares_the_heir(cluster, s
     restored.await_drones(start_drone(restored, "--name", "first"))
     warning = do(restored, "restore", str(partial))
     heir = folder_of(restored)
-    do(restored, *advice(warning, "restore"), str(whole / "db.1.tar"), "first")
+    do(restored, *(str(whole / "db.1.tar") if word == "FILE" else word for word in advice(warning, "restore")), "first")
     assert folder_of(restored) == heir and starts(folder_of(restored, "/db.1")) == ["alone"]
 
 
