@@ -23,7 +23,7 @@ struct apply_run {
     int fewest_outdated, most_updated;
     /* True once a later run has made a change or has succeeded. A new leader may not know of that run. */
     bool was_overtaken;
-    /* True if the last plan of this run could have ended a running job for which an earlier run is waiting. */
+    /* True if the last plan of this run could have ended a job for which an earlier run is waiting. */
     bool has_harmful_plan;
 };
 
