@@ -227,7 +227,8 @@ const struct hive_command cli_verbs[] = {
      .description = "First start a new cluster with 'hive --queen --restore FOLDER' or 'launcher --restore "
                     "FOLDER', and let its machines join. Then this command copies the data of each service "
                     "to a drone, unless one still has it, and releases the tasks. It can be repeated. FOLDER "
-                    "is that of 'hive backup', which means its newest backup, or one backup in it.",
+                    "is that of 'hive backup', which means its newest backup, or one backup in it. "
+                    "Nothing is restored if an archive does not match the checksums of the backup.",
      .arguments_min = 1, .arguments_max = 1},
     {VERB(rollback), .completion = "service", .summary = "Return a service to an earlier revision",
      .synopsis = "ID|NAME",
@@ -288,7 +289,7 @@ const struct hive_command cli_verbs[] = {
          "damaged snapshot that is not needed.\n\nTo start a new cluster from a backup, use 'launcher "
          "--restore FILE' or 'hive --queen --restore FILE'. A snapshot does not contain the data of "
          "services: 'hive backup' saves everything, and 'verify FOLDER' checks all files of its newest "
-         "backup. See docs/backups.md.",
+         "backup. It exits with 8 if that backup has left out data or has no checksums. See docs/backups.md.",
      .arguments_min = 2, .arguments_max = 2,
      .examples = "hive snapshot save hive.snapshot\n    Save a backup\nhive snapshot verify hive.snapshot\n  "
                  "  Check it, and show what it contains\n",

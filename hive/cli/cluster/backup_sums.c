@@ -32,7 +32,8 @@ static cJSON *list_archives(const cJSON *contents)
     return files;
 }
 
-/* The same as list_archives, but for all files. The value is null for a file without a recorded size. */
+/* Returns an object with the name of each file that the backup must have. The value is the recorded size of
+ * an archive, and null for other files. */
 static cJSON *list_files(const cJSON *contents)
 {
     static const char *const authority[] = {"tls/ca.pem", "tls/ca-key.pem", "tls/token"};
