@@ -83,7 +83,7 @@ V1_2 = Release((1, 2, 0), "a1da8d2dd609815caa7daa9f1f07e4e68a1ee74f")
 V1_3 = Release((1, 3, 0), "8e18b9cfb80ae4b705b9ff0ee52082c7a65fe0ad")
 V1_4 = Release((1, 4, 0), "042ccce07ade7810124abfbd50215e3f4b5c9519")
 V1_5 = Release((1, 5, 0), "50259ceead25f3b2951b80835aa03498106047bd")
-V1_6 = Release((1, 6, 0), "055dde806fc0f44485d5af0a680d565a6abb0796")
+V1_6 = Release((1, 6, 0), "d2444a87f7b2f40cce47fc57355ee50098d30911")
 RELEASES = [V0_3, V1_0, V1_1, V1_2, V1_3, V1_4, V1_5, V1_6]
 
 
