@@ -224,11 +224,12 @@ const struct hive_command cli_verbs[] = {
      .examples = "hive restart web\n    Restart the service with this name, or else the newest such task\n"},
     {VERB(restore), .completion = "directory -",
      .summary = "Put the data of a backup back, and start its tasks", .synopsis = "FOLDER",
-     .description = "First start a new cluster with 'hive --queen --restore FOLDER' or 'launcher --restore "
-                    "FOLDER', and let its machines join. Then this command copies the data of each service "
-                    "to a drone, unless one still has it, and releases the tasks. It can be repeated. FOLDER "
-                    "is that of 'hive backup', which means its newest backup, or one backup in it. "
-                    "Nothing is restored if an archive does not match the checksums of the backup.",
+     .description =
+         "First start a new cluster with 'hive --queen --restore FOLDER' or 'launcher --restore "
+         "FOLDER', and let its machines join. Then this command copies the data of each service "
+         "to a drone, unless one still has it, and releases the tasks. It can be repeated. FOLDER "
+         "is that of 'hive backup', which means its newest backup, or one backup in it. "
+         "Nothing is restored if an archive or the snapshot does not match the checksums of the backup.",
      .arguments_min = 1, .arguments_max = 1},
     {VERB(rollback), .completion = "service", .summary = "Return a service to an earlier revision",
      .synopsis = "ID|NAME",

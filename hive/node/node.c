@@ -434,6 +434,8 @@ static void warn_if_unreachable(const char *own_address, bool is_loopback)
 int node_prepare(const struct node_config *config, struct hive_error *error)
 {
     int code = config->log_file ? hive_log_to_file(config->log_file, error) : 0;
+    if (!code && config->restore)
+        code = node_restore_check(config->data_directory, config->restore, error);
     if (!code && config->identity && config->restore)
         code = node_restore_authority(config->data_directory, config->restore, error);
     return !code && config->identity ? identity_open(config->identity, config, error) : code;

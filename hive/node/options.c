@@ -617,7 +617,7 @@ const struct hive_option cli_node_options[] = {
     {OPTION("restore", STRING, config.restore, "BACKUP"), .group = QUEENS,
      .help =
          "Start a new cluster from a folder of 'hive backup', or a file of 'hive snapshot save'; --data-dir "
-         "must be empty. Later starts with the same backup continue with the data",
+         "must be empty. Remove the option afterwards: if the directory is lost, it starts a second cluster",
      .completion = "file"},
     {OPTION("force-new-cluster", FLAG, config.force_new_cluster, NULL), .group = QUEENS,
      .help = "If the majority of the group is permanently lost: start a new group of this queen alone, with "

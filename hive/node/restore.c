@@ -8,6 +8,7 @@
 
 #include "base/file.h"
 #include "client/backup_folder.h"
+#include "client/checksums.h"
 #include "hive/file.h"
 #include "hive/log.h"
 #include "hive/memory.h"
@@ -80,6 +81,12 @@ static int copy_file(const char *from, const char *to, const char *name, struct 
     return code;
 }
 
+int node_restore_check(const char *directory, const char *backup, struct hive_error *error)
+{
+    int code = has_queen(directory) ? 0 : checksums_check_snapshot(backup, error);
+    return code ? hive_error_prefix(error, code, "cannot restore") : 0;
+}
+
 int node_restore_authority(const char *directory, const char *backup, struct hive_error *error)
 {
     static const char *const names[] = {"token", "ca-key.pem", "ca.pem",
@@ -132,6 +139,10 @@ int node_restore(const char *directory, const char *backup, const char *address,
             hive_log_warning("the folder has other data", LOG_S("detail", other));
         free(other);
     }
+    if (!code)
+        hive_log_warning("remove --restore from this queen's options before its next start",
+                         LOG_S("reason", "if the data directory is ever lost, the option starts a second "
+                                         "cluster with the same secrets, and clients write to it"));
     free(snapshot);
     hive_buffer_finish(&origin);
     free(origin_path);

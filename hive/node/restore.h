@@ -1,8 +1,14 @@
-/* The option --restore, which may stay among the options of a queen after its first start. */
+/* The option --restore. If it stays among the options of a queen, later starts continue with the data, and
+ * warn: with an empty directory, the queen cannot distinguish a loss from the first start. */
 #ifndef NODE_RESTORE_H
 #define NODE_RESTORE_H
 
 #include "hive/error.h"
+
+/* Refuses a folder of `hive backup` whose snapshot does not match its checksum, unless `directory` has a
+ * queen already. It is called first, so that a refused backup leaves no authority in the directory. Returns
+ * 0, or a negative errno and a message. */
+int node_restore_check(const char *directory, const char *backup, struct hive_error *error);
 
 /* Creates the data directory of the queen at `address` from a backup. Does nothing if the directory was
  * created from this backup before, even if the backup is deleted by now. Returns 0, or a negative errno and a

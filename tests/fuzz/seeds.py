@@ -84,6 +84,7 @@ MEMBERS = [{"ID": f"{i}", "name": "m", "clientURLs": ["http://0.0.0.0:1"], "peer
 
 SEEDS = {
     "application": [APPLICATION],
+    "checksums": [f"{'0f' * 32}  snapshot\n{'9a' * 32}  tls/ca.pem\n", f"\ufeff# a\r\n{'AB' * 32} *./shop+db.1.tar\r\nb"],
     "description": [
         {"argv": ["a"], "env": {"A": "$PORT_http"}, "data": True, "project": PROJECT.id, "stop_signal": "INT", "cpus": 0.5},
         {"argv": ["a"], "ports": ["http"], "publish": {"http": 80}, "check_http": "/", "check_retries": 2, "grace_s": 1},

@@ -3,20 +3,13 @@
 #include "cli/cluster/backup_sums.h"
 
 #include <errno.h>
-#include <fcntl.h>
-#include <gnutls/crypto.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "base/file.h"
 #include "base/json.h"
 #include "cli/tasks/save_target.h"
-#include "client/backup_folder.h"
-#include "hive/file.h"
-
-#define READ_BYTES   ((size_t)1024 * 1024)
-#define SUMS_BYTES   ((size_t)64 * 1024 * 1024)
-#define SHA256_BYTES 32
+#include "client/checksums.h"
+#include "hive/memory.h"
 
 /* Returns an object with the name of each archive that the backup must have. The value is the size that
  * contents.json records for the archive. */
@@ -46,92 +39,61 @@ static cJSON *list_files(const cJSON *contents)
     return files;
 }
 
-/* Computes the SHA-256 digest of a file. If `target` is not NULL, the program ends with an error that names
- * `target` if the reading hangs. Returns 0 or a negative errno. */
-static int digest_file(const char *path, const char *target, uint8_t digest[SHA256_BYTES])
+/* Restarts the watchdog that ends the program if the reading of the backup in `directory` hangs. */
+static void watch_backup(const void *directory)
 {
-    gnutls_hash_hd_t hash;
-    char *piece = hive_malloc(READ_BYTES);
-    if (gnutls_hash_init(&hash, GNUTLS_DIG_SHA256))
-        abort(); /* out of memory */
-    save_target_watch(target, NULL, 0);
-    int file = open(path, O_RDONLY | O_CLOEXEC);
-    ssize_t bytes = -1;
-    while (file >= 0 && (bytes = read(file, piece, READ_BYTES)) > 0) {
-        gnutls_hash(hash, piece, (size_t)bytes);
-        save_target_watch(target, NULL, 0);
-    }
-    int result = bytes < 0 ? -errno : 0;
-    if (file >= 0)
-        close(file);
-    save_target_unwatch();
-    gnutls_hash_deinit(hash, digest);
-    free(piece);
-    return result;
-}
-
-/* Appends the line with the checksum of the file `name` to `sums`. `target` is as for digest_file. */
-static enum hive_exit append_sum(const char *directory, const char *name, const char *target,
-                                 struct hive_buffer *sums)
-{
-    uint8_t digest[SHA256_BYTES];
-    enum hive_exit status = HIVE_EXIT_OK;
-    char *path = hive_format("%s/%s", directory, name);
-    int result = digest_file(path, target, digest);
-    if (result)
-        status = cli_fail(HIVE_EXIT_FAILED, "cannot read %s: %s", path, strerror(-result));
-    for (size_t i = 0; i < sizeof digest; i++)
-        hive_buffer_format(sums, "%02x", digest[i]);
-    hive_buffer_format(sums, "  %s\n", name);
-    free(path);
-    return status;
+    save_target_watch(directory, NULL, 0);
 }
 
 enum hive_exit backup_sums_compute(const char *directory, const cJSON *contents, struct hive_buffer *sums)
 {
-    enum hive_exit status = HIVE_EXIT_OK;
+    struct hive_error error;
+    int result = 0;
     cJSON *files = list_files(contents);
-    for (const cJSON *file = files->child; file && !status; file = file->next)
-        status = append_sum(directory, file->string, directory, sums);
+    for (const cJSON *file = files->child; file && !result; file = file->next) {
+        char digest[CHECKSUM_BYTES], *path = hive_format("%s/%s", directory, file->string);
+        watch_backup(directory);
+        result = checksums_digest_file(path, watch_backup, directory, digest, &error);
+        hive_buffer_format(sums, "%s  %s\n", digest, file->string);
+        free(path);
+    }
+    save_target_unwatch();
     cJSON_Delete(files);
-    return status;
+    return result ? cli_fail(HIVE_EXIT_FAILED, "%s", error.message) : HIVE_EXIT_OK;
 }
 
-/* Checks one entry of list_files. `sums` is the text of the backup's checksums, or NULL if it has none. */
-static enum hive_exit check_file(const char *directory, const cJSON *file, const char *sums)
+/* Checks one entry of list_files. `sums` is NULL if the backup has no usable checksums. Returns 0, or a
+ * negative errno and a message. */
+static int check_file(const char *directory, const cJSON *file, const struct checksums *sums,
+                      struct hive_error *error)
 {
-    struct hive_buffer line = {0};
     struct stat found = {0};
-    char *path = hive_format("%s/%s", directory, file->string);
-    enum hive_exit status = append_sum(directory, file->string, NULL, &line);
+    char digest[CHECKSUM_BYTES], *path = hive_format("%s/%s", directory, file->string);
+    int result = checksums_digest_file(path, NULL, NULL, digest, error);
     stat(path, &found);
-    if (!status && cJSON_IsNumber(file) && (double)found.st_size != file->valuedouble)
-        status = cli_fail(HIVE_EXIT_FAILED, "%s has %jd bytes instead of %.0f", path, (intmax_t)found.st_size,
-                          file->valuedouble);
-    else if (!status && sums && !strstr(sums, line.data))
-        status = cli_fail(HIVE_EXIT_FAILED, "%s does not match its checksum in " BACKUP_SUMS, path);
-    hive_buffer_finish(&line);
+    if (!result && cJSON_IsNumber(file) && (double)found.st_size != file->valuedouble)
+        result = hive_error_set(error, -EBADMSG, "%s has %jd bytes instead of %.0f", path,
+                                (intmax_t)found.st_size, file->valuedouble);
+    if (!result && sums)
+        result = checksums_compare(sums, file->string, digest, error);
     free(path);
-    return status;
+    return result;
 }
 
 /* Checks the entries of `files`, as backup_sums_check describes. Takes ownership of `files`. */
 static enum hive_exit check_files(const char *directory, cJSON *files)
 {
-    struct hive_buffer sums = {0};
+    struct checksums sums;
     struct hive_error error;
     enum hive_exit status = HIVE_EXIT_OK;
-    char *path = hive_format("%s/" BACKUP_SUMS, directory);
-    int result = hive_file_read(path, SUMS_BYTES, &sums, &error);
+    int result = checksums_load(&sums, directory, &error);
     if (result && result != -ENOENT)
         status = cli_fail(HIVE_EXIT_FAILED, "%s", error.message);
-    const char *text = sums.data ? sums.data : "";
     for (const cJSON *file = files->child; file; file = file->next)
-        if (check_file(directory, file, result ? NULL : text))
-            status = HIVE_EXIT_FAILED;
+        if (check_file(directory, file, result ? NULL : &sums, &error))
+            status = cli_fail(HIVE_EXIT_FAILED, "%s", error.message);
     cJSON_Delete(files);
-    hive_buffer_finish(&sums);
-    free(path);
+    checksums_finish(&sums);
     return !status && result ? HIVE_EXIT_INCOMPLETE : status;
 }
 
@@ -140,9 +102,12 @@ enum hive_exit backup_sums_check(const char *directory, const cJSON *contents)
     return check_files(directory, list_files(contents));
 }
 
-enum hive_exit backup_sums_check_archives(const char *directory, const cJSON *contents)
+enum hive_exit backup_sums_check_for_restore(const char *directory, const cJSON *contents)
 {
     if (!file_exists_in(directory, BACKUP_SUMS))
         return HIVE_EXIT_OK;
-    return check_files(directory, list_archives(contents));
+    cJSON *files = list_archives(contents);
+    if (file_exists_in(directory, BACKUP_SNAPSHOT)) /* it may have been moved to the machine of the queen */
+        cJSON_AddNullToObject(files, BACKUP_SNAPSHOT);
+    return check_files(directory, files);
 }

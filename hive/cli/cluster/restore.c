@@ -11,6 +11,7 @@
 #include "cli/tasks/data_hold.h"
 #include "cli/tasks/data_transfers.h"
 #include "client/backup_folder.h"
+#include "client/checksums.h"
 #include "client/data_copy.h"
 #include "hive/clock.h"
 #include "hive/memory.h"
@@ -96,19 +97,15 @@ static int read_contents(struct restore *restore, struct hive_error *error)
     return result;
 }
 
-/* Fails if an archive is not the one that was saved. The checks within an archive cannot notice that it is a
- * whole archive of another backup. */
-static enum hive_exit check_archives(const struct restore *restore)
+/* Fails if an archive or the snapshot is not the one that was saved. The checks within such a file cannot
+ * notice that it is a whole file of another backup. */
+static enum hive_exit check_sums(const struct restore *restore)
 {
     cJSON *contents = backup_folder_read(restore->directory, NULL);
-    enum hive_exit status = backup_sums_check_archives(restore->directory, contents);
+    enum hive_exit status = backup_sums_check_for_restore(restore->directory, contents);
     cJSON_Delete(contents);
     if (status)
-        return cli_fail(
-            HIVE_EXIT_FAILED,
-            "nothing was restored: copy the backup again. To restore its files as they are, move " BACKUP_SUMS
-            " out of %s",
-            restore->directory);
+        return cli_fail(HIVE_EXIT_FAILED, "nothing was restored: " CHECKSUMS_ADVICE, restore->directory);
     return HIVE_EXIT_OK;
 }
 
@@ -354,7 +351,7 @@ static int restore_all(struct restore *restore)
     if (!status)
         status = choose_drones(restore);
     if (!status)
-        status = check_archives(restore);
+        status = check_sums(restore);
     for (size_t i = 0; i < restore->count && !status; i++)
         status = put_back(restore, &restore->entries[i]);
     if (!status)

@@ -87,6 +87,7 @@ def test_a_queen_restarts_with_its_command_after_further_backups(start_cluster, 
     do(new, "put", "later", "yes")
     new.queens[0].restart()
     assert do(new, "get", "later").strip() == "yes"
+    assert new.queens[0].log_text().count("remove --restore") == 2, "each start advises against the option"
 
 
 def test_a_drone_that_has_survived_keeps_its_newer_data(shop, start_cluster, tmp_path):
