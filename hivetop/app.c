@@ -9,6 +9,7 @@
 
 #include "action_client.h"
 #include "client/clusters.h"
+#include "client/joined.h"
 #include "hive/clock.h"
 #include "hive/error.h"
 #include "hive/http_client.h"
@@ -158,6 +159,24 @@ int app_open(struct app *app, const struct app_options *options, int64_t interva
     if (replay)
         playback_go(&app->playback, &app->ui, RECORDING_START_MS + (options->at_ms > 0 ? options->at_ms : 0));
     return 0;
+}
+
+void app_report_choice(struct app *app, const struct app_options *options, bool has_screen)
+{
+    const char *cluster = app->source.cluster;
+    if (!*cluster || app->offers_clusters)
+        return;
+    char *text = joined_describe_choice(options->cluster, cluster);
+    if (text)
+        fprintf(stderr, "hivetop: %s\n", text);
+    else if (options->ends_cluster) /* the screen covers the launcher's warning */
+        text = joined_describe_start(cluster);
+    if (text && has_screen) {
+        app->ui.hides_joined_cluster = true;
+        ui_set_status(&app->ui, &app->model, EVENT_WARNING, "%s", text);
+        app->ui.status.until_ms = INT64_MAX;
+    }
+    free(text);
 }
 
 int app_load_config(struct app *app, const struct app_options *options, struct hive_error *error)

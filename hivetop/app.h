@@ -91,6 +91,10 @@ struct app_options {
 int app_open(struct app *app, const struct app_options *options, int64_t interval_ms,
              struct hive_error *error);
 
+/* Says so if a launcher's cluster was opened in place of the one that this machine has joined: on standard
+ * error, and with `has_screen` also on the screen. */
+void app_report_choice(struct app *app, const struct app_options *options, bool has_screen);
+
 /* 0, or the error of the recording. */
 int app_close(struct app *app, struct hive_error *error);
 

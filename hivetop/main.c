@@ -219,6 +219,7 @@ static int run(const struct app_options *app_options, int64_t interval_ms, struc
         fprintf(stderr, "hivetop: not a terminal: printing one frame, as with --once\n");
         is_printing = true;
     }
+    app_report_choice(&app, app_options, !is_printing);
     int status = app_options->export ? app_run_export(&app, app_options, error)
                  : is_printing       ? app_run_print(&app, app_options, error)
                                      : app_run_live(&app, app_options, error);

@@ -11,6 +11,7 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "cli/progress.h"
+#include "client/joined.h"
 #include "client/known_queens.h"
 #include "hive/clock.h"
 #include "hive/cluster_file.h"
@@ -181,6 +182,21 @@ bool cli_parse(struct cli *cli, const struct hive_command *command, int argc, ch
 /* Two attempts through a follower: to the leader, to the others, and both ways back. */
 #define SLOW_MESSAGES 8
 
+/* Sets `is_ambiguous`, and reports the choice, if the target is the launcher's cluster of `file` only because
+ * that comes before the joined one. A verb that looks its cluster up again and again reports it once. */
+static void report_choice(struct cli *cli, const struct hive_cluster_file *file)
+{
+    const char *first = cli->target.addresses[0];
+    bool is_taken = hive_cluster_file_name_of(file, first) != first; /* it may have started just now */
+    if (!is_taken || cli->is_ambiguous)
+        return;
+    char *choice = joined_describe_choice(cli->cluster, file->name);
+    if (choice)
+        cli_notice("%s", choice);
+    cli->is_ambiguous = choice != NULL;
+    free(choice);
+}
+
 /* Allows for the slow motion of a launcher's cluster, and refuses one of another system. */
 static int adapt_to_cluster(struct cli *cli, struct hive_error *error)
 {
@@ -188,6 +204,7 @@ static int adapt_to_cluster(struct cli *cli, struct hive_error *error)
     int result = 0;
     if (hive_cluster_file_find_running(cli->cluster, &file, NULL))
         return 0;
+    report_choice(cli, &file);
     if (has_usual_timeout && file.slow > 1)
         cli->timeout_ms = CLI_TIMEOUT_MS + (int64_t)file.slow * SLOW_MESSAGES * HIVE_SLOW_MESSAGE_MS;
     /* Nodes with a port for their peers do not serve Hive's API. Their 404 would look like a missing key. */

@@ -26,6 +26,8 @@ struct cli {
     const char *key; /* --idempotency-key, or NULL */
     struct hive_strings arguments;
     struct hive_target target; /* the queens, found by cli_begin */
+    /* The target is a launcher's cluster that nothing has named, and this machine has joined another one. */
+    bool is_ambiguous;
     /* the command that shows whether a change was made if its answer was lost, or NULL */
     const char *check_with;
     /* The one key that the verb reads or deletes, for the message that it is missing; or NULL. */
@@ -108,7 +110,7 @@ bool cli_begin(struct cli *cli, const struct hive_command *command, int argc, ch
 /* The two steps of cli_begin(), for verbs that do not always need a cluster. */
 bool cli_parse(struct cli *cli, const struct hive_command *command, int argc, char **argv, int *exit_status);
 bool cli_find(struct cli *cli, int *exit_status);
-/* As cli_find(), but prints nothing, and the cluster may start later (HIVE_EXIT_UNAVAILABLE). */
+/* As cli_find(), but prints no error, and the cluster may start later (HIVE_EXIT_UNAVAILABLE). */
 enum hive_exit cli_look_up(struct cli *cli, struct hive_error *error);
 void cli_end(struct cli *cli);
 

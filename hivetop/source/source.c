@@ -179,7 +179,7 @@ static int open_hive(struct source *source, const struct hive_strings *connect, 
     if (connect->count == 0 &&
         (cluster || !environment || !environment[0] || is_of_named_cluster(environment))) {
         int result = open_cluster_file(source, cluster, model, error);
-        if (result != -ENOENT || cluster)
+        if ((result != -ENOENT && result != -EEXIST) || cluster)
             return result; /* otherwise, this machine may belong to a cluster on several machines */
     }
 

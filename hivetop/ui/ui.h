@@ -115,6 +115,8 @@ struct ui {
     bool has_tried[ACTION_COUNT];
     /* The working directory has build/bin/launcher. After `make run`, the launcher is not in the PATH. */
     bool is_in_sources;
+    /* A launcher's cluster is shown although this machine has joined another one, and the user named none. */
+    bool hides_joined_cluster;
     /* Drawn without selection and keys, for scripts; or, as an export, for people. */
     bool is_print_out, is_export;
 

@@ -117,6 +117,10 @@ void view_header(const struct view *view, struct cells *cells, struct area area)
         WRITE(parts[0], " %.12s SLOW x%d", name, view->model->slow);
         parts[0].rank = 1;
     }
+    if (view->ui->hides_joined_cluster) { /* WELL must not be mistaken for the state of the joined cluster */
+        format_append(parts[0].text, sizeof parts[0].text, " (NOT THE JOINED CLUSTER)");
+        parts[0].rank = 0;
+    }
     char count[FORMAT_BYTES], leader[HIVE_ADDRESS_BYTES] = "";
     const char *absence = summary->may_work_unseen ? "leader unknown" : "no leader";
     summary_count(summary, count, sizeof count);

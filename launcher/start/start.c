@@ -11,7 +11,9 @@
 #include <unistd.h>
 
 #include "client/backup_folder.h"
+#include "client/checksums.h"
 #include "client/clusters.h"
+#include "client/joined.h"
 #include "cluster/cluster.h"
 #include "daemon/event_loop.h"
 #include "hive/clock.h"
@@ -61,6 +63,15 @@ static void print_options(const struct start *start, FILE *out)
     fflush(out);
     hive_buffer_finish(&line);
     hive_buffer_finish(&text);
+}
+
+/* Warns if the cluster takes the place of one that this machine has joined. */
+static void warn_of_joined_cluster(const char *cluster)
+{
+    char *warning = joined_describe_start(cluster);
+    if (warning)
+        fprintf(stderr, "launcher: warning: %s\n", warning);
+    free(warning);
 }
 
 /* Saves the options of a cluster that keeps its data. This is called once the cluster is ready, so only
@@ -127,6 +138,7 @@ static int run_cluster(const struct start *start, const struct host_list *hosts,
     if (clusters_describe_others(cluster.cluster_file.name, others))
         fprintf(report.out, "%s\n", others);
     print_options(start, report.out);
+    warn_of_joined_cluster(cluster.cluster_file.name);
     allow_time(&cluster.cluster_file, command, &report);
     if (detach) {
         /* The caller does not use these after this function has returned. */
@@ -216,6 +228,7 @@ static int run_detached(const struct start *start, const struct host_list *hosts
     if (status == HIVE_EXIT_OK && start->use) {
         if (start->name)
             print_options(start, stderr);
+        warn_of_joined_cluster(name); /* the output of the background process is not shown */
         return start->use(start, name);
     }
     if (status == HIVE_EXIT_OK && start->application) {
@@ -236,8 +249,9 @@ static int run_detached(const struct start *start, const struct host_list *hosts
     return status;
 }
 
-/* Finds the snapshot file of `backup`, and checks that it can be read and has a trusted owner. The first
- * queen checks its content. The caller frees `*snapshot`. Returns 0, or a negative errno and a message. */
+/* Finds the snapshot file of `backup`, and checks that it can be read, matches the checksum in its folder,
+ * and has a trusted owner. The first queen gets only the file, and checks its content. The caller frees
+ * `*snapshot`. Returns 0, or a negative errno and a message. */
 static int check_backup(const char *backup, char **snapshot, struct hive_error *error)
 {
     struct stat status;
@@ -248,6 +262,9 @@ static int check_backup(const char *backup, char **snapshot, struct hive_error *
         return hive_error_set(error, -errno, "cannot read the backup '%s': %s", path, strerror(errno));
     if (!S_ISREG(status.st_mode))
         return hive_error_set(error, -EINVAL, "the backup %s is not a regular file", path);
+    int result = checksums_check_snapshot(backup, error);
+    if (result)
+        return hive_error_prefix(error, result, "cannot restore");
     char *other = backup_folder_describe_other_choice(backup);
     if (other)
         fprintf(stderr, "launcher: warning: %s\n", other);

@@ -1,5 +1,6 @@
 #!/bin/sh
-# Saves a backup, and keeps the newest ones that have the same owner. For cron: backup.sh DIRECTORY [NUMBER]
+# Saves a backup, and keeps the newest ones that have the same owner.
+# For cron: HIVE_CONNECT=QUEEN,QUEEN,QUEEN backup.sh DIRECTORY [NUMBER]
 PATH=$PATH:/usr/local/bin # where 'make install' puts hive, and cron does not look
 dir=${1:?DIRECTORY} number=${2:-7} new=$(date +%Y%m%d-%H%M%S-%N).snapshot own='.*/[0-9]{8}-[0-9]{6}-[0-9]{9}\.snapshot'
 case $number in 0* | *[!0-9]*) echo "backup.sh: NUMBER must be 1 or more, without a leading 0" >&2; exit 2 ;; esac

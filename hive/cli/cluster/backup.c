@@ -158,6 +158,26 @@ static cJSON *list_data(const struct cli *cli, enum hive_exit *status)
     return entries;
 }
 
+/* Fails if the folder has a backup of another cluster than the one with the id `cluster`. */
+static enum hive_exit check_no_other_cluster(const struct backup *backup, const char *cluster)
+{
+    enum hive_exit status = HIVE_EXIT_OK;
+    for (size_t i = backup->older.count; i > 0 && !status; i--) {
+        char *directory = hive_format("%s/%s", backup->folder, backup->older.items[i - 1]);
+        save_target_watch(backup->folder, NULL, 0);
+        cJSON *contents = backup_folder_read(directory, NULL);
+        save_target_unwatch();
+        if (contents && strcmp(json_text(contents, "cluster"), cluster) != 0)
+            status = cli_fail(HIVE_EXIT_CONFLICT,
+                              "%s is a backup of another cluster than the launcher's: name the cluster to "
+                              "save, with --connect or --cluster",
+                              directory);
+        cJSON_Delete(contents);
+        free(directory);
+    }
+    return status;
+}
+
 /* Saves a snapshot of the cluster into the backup, and lists the data directories to save. The snapshot is
  * taken first, so that no data is older than what the snapshot records, such as a finished migration. */
 static int save_state(struct backup *backup)
@@ -172,6 +192,9 @@ static int save_state(struct backup *backup)
     if (!status && !cJSON_Compare(before, after, true))
         status = cli_fail(HIVE_EXIT_CONFLICT, "data was created or deleted meanwhile: repeat the command");
     snprintf(cluster, sizeof cluster, "%016" PRIx64, group);
+    /* A restore takes the newest backup, so one of a forgotten drill would hide those of the real cluster. */
+    if (!status && backup->cli.is_ambiguous)
+        status = check_no_other_cluster(backup, cluster);
     cJSON_AddStringToObject(backup->contents, "cluster", cluster);
     cJSON_AddItemToObject(backup->contents, "data", after);
     if (!status && !backup->cli.json)

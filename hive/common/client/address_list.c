@@ -1,6 +1,9 @@
 /* The lists have a few queens, so searches are linear. */
 #include "client/address_list.h"
 
+#include <errno.h>
+
+#include "base/parse.h"
 #include "hive/address.h"
 #include "hive/memory.h"
 
@@ -64,4 +67,30 @@ void address_list_extend_target(const struct hive_strings *list, struct hive_tar
         target->addresses = hive_realloc(target->addresses, ++target->count, sizeof *target->addresses);
         snprintf(target->addresses[place], sizeof *target->addresses, "%s", list->items[i]);
     }
+}
+
+int address_list_parse_one(struct hive_target *target, const char *source, const char *text,
+                           struct hive_error *error)
+{
+    struct hive_address address;
+    int result = hive_parse_address(text, &address, error);
+    if (!result && !address.port)
+        result = hive_error_set(error, -EINVAL, "'%.200s' has no port to connect to", text);
+    if (result)
+        return hive_error_prefix(error, result, "%s", source);
+    target->addresses = hive_realloc(target->addresses, target->count + 1, sizeof *target->addresses);
+    hive_address_format(&address, target->addresses[target->count++]);
+    return 0;
+}
+
+int address_list_parse(struct hive_target *target, const char *source, const char *list,
+                       struct hive_error *error)
+{
+    int result = 0;
+    for (char *text; !result && (text = hive_parse_item(&list)); free(text))
+        result = address_list_parse_one(target, source, text, error);
+    if (!result && !target->count)
+        result =
+            hive_error_set(error, -EINVAL, "%s contains no address: write HOST:PORT, or unset it", source);
+    return result;
 }

@@ -23,4 +23,12 @@ void address_list_append_json(struct hive_buffer *json, const char *name, const 
 /* Appends to the target those addresses of the list that the target lacks. */
 void address_list_extend_target(const struct hive_strings *list, struct hive_target *target);
 
+/* Appends the address that a user has written as `text` to the target. Returns 0, or a negative errno and a
+ * message that begins with `source`, the name of the option, variable or file. */
+int address_list_parse_one(struct hive_target *target, const char *source, const char *text,
+                           struct hive_error *error);
+/* Does the same for each address in `list`. It is an error if the target has no address afterwards. */
+int address_list_parse(struct hive_target *target, const char *source, const char *list,
+                       struct hive_error *error);
+
 #endif

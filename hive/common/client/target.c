@@ -4,50 +4,21 @@
 #include <errno.h>
 #include <unistd.h>
 
-#include "base/parse.h"
-#include "base/text.h"
+#include "client/address_list.h"
+#include "client/joined.h"
 #include "client/known_queens.h"
 #include "hive/address.h"
 #include "hive/api.h"
 #include "hive/cluster_file.h"
-#include "hive/file.h"
 #include "hive/memory.h"
 #include "hive/tls.h"
 #include "security/token.h"
-
-#define JOINED_BYTES ((size_t)64 * 1024)
-
-static int add_address(struct hive_target *target, const char *source, const char *text,
-                       struct hive_error *error)
-{
-    struct hive_address address;
-    int result = hive_parse_address(text, &address, error);
-    if (!result && !address.port)
-        result = hive_error_set(error, -EINVAL, "'%.200s' has no port to connect to", text);
-    if (result)
-        return hive_error_prefix(error, result, "%s", source);
-    target->addresses = hive_realloc(target->addresses, target->count + 1, sizeof *target->addresses);
-    hive_address_format(&address, target->addresses[target->count++]);
-    return 0;
-}
 
 static int take_list(struct hive_target *target, const struct hive_strings *list, struct hive_error *error)
 {
     int result = 0;
     for (size_t i = 0; i < list->count && !result; i++)
-        result = add_address(target, "--connect", list->items[i], error);
-    return result;
-}
-
-static int take_text(struct hive_target *target, const char *source, const char *list,
-                     struct hive_error *error)
-{
-    int result = 0;
-    for (char *text; !result && (text = hive_parse_item(&list)); free(text))
-        result = add_address(target, source, text, error);
-    if (!result && !target->count)
-        result =
-            hive_error_set(error, -EINVAL, "%s contains no address: write HOST:PORT, or unset it", source);
+        result = address_list_parse_one(target, "--connect", list->items[i], error);
     return result;
 }
 
@@ -61,7 +32,7 @@ static int take_queens(struct hive_target *target, const struct hive_cluster_fil
         for (size_t i = 0; i < cluster_file->node_count && !result; i++) {
             const struct hive_cluster_file_node *node = &cluster_file->nodes[i];
             if (node->role == HIVE_ROLE_QUEEN && (node->state == HIVE_NODE_RUNNING) == running)
-                result = add_address(target, cluster_file->name, node->address, error);
+                result = address_list_parse_one(target, cluster_file->name, node->address, error);
         }
     if (!result && !target->count)
         result = hive_error_set(error, -ENOENT, "the cluster '%s' has no queens", cluster_file->name);
@@ -87,28 +58,6 @@ static int take_cluster_file(struct hive_target *target, const char *cluster, st
         result = hive_cluster_file_trust(&cluster_file, error);
     hive_cluster_file_finish(&cluster_file);
     return result;
-}
-
-/* The home of the user of hive-queen.service, and its folder with the files of a joined cluster. Only root
- * can read them. */
-#define SERVICE_HOME   "/var/lib/hive"
-#define SERVICE_JOINED SERVICE_HOME "/.local/state/hive/" HIVE_JOINED
-
-/* Returns the path of the file `name` of the cluster that this machine has joined, or NULL if it has joined
- * none. The caller frees the path. If this user may not read the file, the path is returned anyway, so that
- * the caller reports this error. */
-static char *joined_path(const char *name)
-{
-    char *state = hive_file_state_directory(NULL), *own = hive_format("%s/" HIVE_JOINED, state ? state : "");
-    bool is_service = access(own, F_OK) && !access(SERVICE_JOINED, R_OK);
-    char *path = hive_format("%s/%s", is_service ? SERVICE_JOINED : own, name);
-    if (access(path, R_OK) && errno != EACCES) {
-        free(path);
-        path = NULL;
-    }
-    free(own);
-    free(state);
-    return path;
 }
 
 /* Returns true if all addresses of the target are numeric loopback addresses. A host name does not count,
@@ -153,25 +102,6 @@ static int take_credentials(struct hive_target *target, bool is_joined, struct h
     return result;
 }
 
-/* Adds the queens of the cluster that this machine has joined to the target. If it has joined none, returns
- * -ENOENT and leaves `error` unchanged. */
-static int take_joined_addresses(struct hive_target *target, struct hive_error *error)
-{
-    struct hive_buffer list = {0};
-    char *path = joined_path("connect");
-    int result = path ? hive_text_read(path, JOINED_BYTES, &list, error) : -ENOENT;
-    struct hive_lines lines = {.name = path, .rest = list.data};
-    for (char *line; !result && (line = hive_lines_next(&lines));)
-        if (take_text(target, "the list of queens", line, error))
-            result = hive_lines_locate(&lines, -EINVAL, error);
-    if (!result && !target->count)
-        result = hive_error_set(error, -EINVAL, "%s contains no address: write HOST:PORT", path);
-    hive_lines_finish(&lines);
-    hive_buffer_finish(&list);
-    free(path);
-    return result;
-}
-
 /* Returns -EINVAL if the user has written an address with https://, but TLS is not in use. TLS depends on the
  * cluster's authority and not on the scheme, but a user who writes https:// must not get plain HTTP. */
 static int check_encryption(const struct hive_strings *connect, const char *environment,
@@ -188,6 +118,18 @@ static int check_encryption(const struct hive_strings *connect, const char *envi
                           "to its ca.pem, or name the launcher's cluster with --cluster");
 }
 
+/* Adds the joined cluster, if there is one, to a message that lists the clusters to choose from. */
+static void mention_joined(struct hive_error *error)
+{
+    char *option = error ? joined_option() : NULL;
+    if (option) {
+        struct hive_error choices = *error;
+        hive_error_set(error, -EEXIST, "%s. For the cluster that this machine has joined, give %s",
+                       choices.message, option);
+    }
+    free(option);
+}
+
 int hive_target_find(const struct hive_strings *connect, const char *cluster, struct hive_target *target,
                      struct hive_error *error)
 {
@@ -198,7 +140,7 @@ int hive_target_find(const struct hive_strings *connect, const char *cluster, st
     if (connect && connect->count)
         result = take_list(target, connect, error);
     else if (!is_named && environment && *environment)
-        result = take_text(target, "$HIVE_CONNECT", environment, error);
+        result = address_list_parse(target, "$HIVE_CONNECT", environment, error);
 
     bool is_local = is_named || !target->count;
     if (is_local && !is_named)
@@ -206,16 +148,18 @@ int hive_target_find(const struct hive_strings *connect, const char *cluster, st
     if (!result && is_local)
         result = take_cluster_file(target, cluster, error);
     if (result == -ENOENT && !cluster && !getenv("HIVE_CLUSTER")) {
-        result = take_joined_addresses(target, error);
+        result = joined_take_addresses(target, error);
         is_local = result;
         is_joined = !result;
         struct hive_error other = error ? *error : (struct hive_error){0};
-        if (result == -ENOENT && error && !access(SERVICE_HOME, F_OK))
+        if (result == -ENOENT && error && !access(JOINED_SERVICE_HOME, F_OK))
             hive_error_set(error, result,
                            "%s. For the queen that is a service here, use --connect 127.0.0.1:8080, or 'sudo "
                            "hive' if its cluster has several machines",
                            other.message);
     }
+    if (result == -EEXIST)
+        mention_joined(error);
     if (!is_local && !result)
         result = take_credentials(target, is_joined, error);
     if (!result && !is_local && !is_joined && !(connect && connect->count))
