@@ -80,25 +80,41 @@ void join_list_known_queens(const struct node_config *config, struct hive_string
     drone_record_finish(&record);
 }
 
-/* Fetches and saves the authority's certificate from any of the queens. It retries for JOIN_MS, since the
- * queens may be starting, too. Returns 0, or a negative errno and a message. */
-static int find_authority(const struct identity *identity, const struct node_config *config,
+/* Fetches and saves the authority's certificate from any of the queens that this node knows, and records that
+ * queen in `identity`. A drone also asks those that it remembers, since the queen in its options may be gone.
+ * It retries for JOIN_MS, since the queens may be starting, too. Returns 0, or a negative errno and a
+ * message. */
+static int find_authority(struct identity *identity, const struct node_config *config,
                           struct hive_error *error)
 {
-    const struct hive_strings *queens = join_queens(config);
+    struct hive_strings queens = {0};
+    struct hive_error foreign = {{0}};
+    address_list_merge(&queens, join_queens(config));
+    size_t given = queens.count;
+    join_list_known_queens(config, &queens);
     int64_t end_ms = hive_clock_monotonic_ms() + JOIN_MS;
+    /* Only a queen of the options ends the retries: a remembered one may be of an earlier cluster. */
+    bool is_refused = false;
     int result = -ENOENT;
-    while (result && result != -EACCES && hive_clock_monotonic_ms() < end_ms) {
-        struct hive_error foreign = {{0}};
-        result = -ENOENT;
-        for (size_t i = 0; i < queens->count && result; i++)
-            if ((result = fetch_authority(identity, queens->items[i], error)) == -EACCES)
-                foreign = *error;
-        if (result && *foreign.message)
-            result = hive_error_set(error, -EACCES, "%s", foreign.message);
-        else if (result)
+    while (result && !is_refused && hive_clock_monotonic_ms() < end_ms) {
+        for (size_t i = 0; i < queens.count && result; i++) {
+            struct hive_error failure = {{0}};
+            result = fetch_authority(identity, queens.items[i], &failure);
+            if (!result)
+                snprintf(identity->queen, sizeof identity->queen, "%s", queens.items[i]);
+            else if (i < given)
+                hive_error_set(error, result, "%s", failure.message);
+            if (result == -EACCES && !is_refused) {
+                foreign = failure;
+                is_refused = i < given;
+            }
+        }
+        if (result && !is_refused)
             usleep(PAUSE_MS * 1000);
     }
+    hive_strings_finish(&queens);
+    if (result && *foreign.message)
+        return hive_error_set(error, -EACCES, "%s", foreign.message);
     return result;
 }
 

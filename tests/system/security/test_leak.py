@@ -3,6 +3,7 @@
 import http.client
 import json
 import os
+import re
 import shutil
 import ssl
 import subprocess
@@ -11,7 +12,7 @@ import pytest
 from certificates import Authority
 from cluster import BUILD, HIVE, PATIENCE_S, TOKEN, Cluster, await_
 from hosts import needs_hosts, open_network
-from leak_page import steps
+from leak_page import preparation, steps
 from machines import Machine, commands
 from signature import sign
 from wrong_clock import wrong_clock
@@ -23,12 +24,14 @@ PATIENT = f"--timeout={PATIENCE_S}s"
 
 
 class Server(Machine):
-    """A machine with a queen and a drone, which are started by hand."""
+    """A machine with a queen and a drone, which are started by hand, and with the one shell into which a reader types the page."""
 
     def __init__(self, host, directory):
         super().__init__(host, directory)
         self.address = f"{host.ip}:8080"
         self.running, self.logs = {}, {}
+        self.shell = None
+        self.cluster_options = {"queen": [], "drone": []}  # those with which the node has joined, without the token
 
     def words_of(self, node, *options):
         usual = {"queen": ["--queen", "--listen", self.address, *Cluster.calm_timers()],
@@ -51,15 +54,33 @@ class Server(Machine):
     def await_log(self, node, text):
         await_(lambda: text in self.logs[node].read_text(), f"the {node} of {self.host.name} logs '{text}'", PATIENCE_S + JOIN_S)
 
-    def type(self, lines, node="queen"):
-        environment = {**self.environment, "DIR": str(self.directory / node), "PATH": f"{BUILD}/bin:{os.environ['PATH']}"}
-        subprocess.run([*self.host.enter, "sh", "-ec", "\n".join(lines)], cwd=self.directory, env=environment, check=True)
+    def type(self, lines):
+        """Runs the lines in the machine's shell, which keeps its variables. Each line must succeed."""
+        if not self.shell:
+            self.open_shell()
+        for line in lines:
+            print(f"{{ {line}\n}} </dev/null >&2; echo $?", file=self.shell.stdin, flush=True)
+            if status := int(self.shell.stdout.readline()):
+                raise subprocess.CalledProcessError(status, line)
+
+    def open_shell(self, **variables):
+        """Opens the shell with these variables, and types what the page has before its first step."""
+        environment = {**self.environment, **variables, "PATH": f"{BUILD}/bin:{os.environ['PATH']}"}
+        self.shell = subprocess.Popen([*self.host.enter, "bash"], cwd=self.directory, env=environment, stdin=subprocess.PIPE,
+                                      stdout=subprocess.PIPE, text=True)  # fmt: skip
+        nodes = {"8080": "queen", "5001": "drone"}
+        for block in preparation():
+            self.type(re.sub(r"~/\S*_(\d+)$", lambda path: str(self.directory / nodes[path[1]]), line) for line in block)
 
 
 @pytest.fixture
 def servers(tmp_path):
     with open_network(4) as network:
-        yield [Server(host, tmp_path / host.name) for host in network.hosts]
+        servers = [Server(host, tmp_path / host.name) for host in network.hosts]
+        yield servers
+        for server in servers:
+            if server.shell:
+                server.shell.communicate()
 
 
 def join_options(first):
@@ -73,8 +94,10 @@ def form_cluster(first, *others):
     first.start_node("queen")
     as_queen, as_drone = join_options(first)
     for server in others:
+        server.cluster_options["queen"] = as_queen[:-2]
         server.start_node("queen", *as_queen)
     for server in first, *others:
+        server.cluster_options["drone"] = as_drone[:-2]
         server.start_node("drone", *as_drone)
     first.do("wait", f"--queens={1 + len(others)}", f"--drones={1 + len(others)}", PATIENT)
     return as_queen, as_drone
@@ -94,15 +117,16 @@ def replace_on_queens(first, *others):
         server.stop_node("queen")
     for server in first, *others:
         server.type(steps(3)[1])
-        server.start_node("queen", *([] if server is first else ["--join", first.address]))
+        server.start_node("queen", *server.cluster_options["queen"])
 
 
 def replace_on_drone(server, first):
-    as_drone = join_options(first)[1]
+    """The drone keeps its options, and gets the new token from the machine `first`."""
+    *_, token = join_options(first)[1]
     if "drone" in server.running:
         server.stop_node("drone")
-    server.type(steps(4)[1], "drone")
-    server.start_node("drone", *as_drone)
+    server.type(steps(4)[1])
+    server.start_node("drone", *server.cluster_options["drone"], "--token", token)
     server.await_log("drone", "registered")
 
 
@@ -152,8 +176,8 @@ def forge_certificate(stolen, host):
 @needs_hosts
 @pytest.mark.slow
 def test_the_old_secrets_open_nothing_and_all_data_is_kept(servers):
-    """The fourth machine was a member, and is sold with its disk."""
-    *kept, sold = servers
+    """The machine of the first queen, which the options of all other nodes name, is sold with its disk."""
+    sold, *kept = servers
     first, second, _ = kept
     old_as_queen, old_as_drone = form_cluster(*servers)
     start_database(first, second.host)
@@ -184,11 +208,16 @@ def test_the_old_secrets_open_nothing_and_all_data_is_kept(servers):
     assert [attempt for attempt in attempts if status_of(*attempt) in REFUSED] == [], "before the remedy, each attempt passes"
     first.do("del", "intruder")
 
-    first.type([line.replace("10.0.0.9:8080", sold.address) for line in steps(1)[0]])
+    sold.power_off()
+    first.open_shell(HIVE_CONNECT=sold.address, HIVE_TOKEN=old_token, HIVE_TLS_CA=str(queens_files / "ca.pem"))  # of a former client
+    first.type(steps(1)[0])
     replace_on_queens(*kept)
     for server in kept:
         replace_on_drone(server, first)
     first.type(steps(5)[0])
+    for server in kept:
+        assert (server.directory / "queen" / "tls" / "token").read_text() == (first.directory / "secrets" / "token").read_text()
+    sold.power_on()
 
     assert [attempt for attempt in attempts if status_of(*attempt) not in REFUSED] == []
     new_token = (first.directory / "secrets" / "token").read_text()
@@ -201,8 +230,8 @@ def test_the_old_secrets_open_nothing_and_all_data_is_kept(servers):
     for words in ["get", "key0"], ["put", "intruder", "1"], ["exec", "db", "--", "true"], ["run", "--", "true"], ["token"]:
         result = client.hive(*words)
         assert result.returncode != 0 and "token" in result.stderr, result
-    for node, (*options, token) in ("queen", old_as_queen), ("drone", old_as_drone):
-        empty = "--data-dir", str(sold.directory / f"empty-{node}")
+    for node, (option, *_, token) in ("queen", old_as_queen), ("drone", old_as_drone):
+        options, empty = (option, first.address, "--token"), ("--data-dir", str(sold.directory / f"empty-{node}"))
         assert "before its secrets were replaced" in sold.refusal(node, *options, token, *empty)
         assert "the token differs" in sold.refusal(node, *options, token[:-64] + new_digest, *empty)
 
@@ -232,9 +261,11 @@ def test_the_old_secrets_open_nothing_and_all_data_is_kept(servers):
 
 @needs_hosts
 def test_a_forgotten_queen_and_a_drone_that_was_off_return(servers):
-    """The drone has the database, and has changed its address since it got its name."""
-    first, second, forgotten, off = servers
-    _, old_as_drone = form_cluster(first, second, forgotten)
+    """The drone has the database, and has changed its address since it got its name. The forgotten queen is the one that
+    the options of all drones name."""
+    forgotten, first, second, off = servers
+    _, old_as_drone = form_cluster(forgotten, first, second)
+    off.cluster_options["drone"] = old_as_drone[:-2]
     off.start_node("drone", *old_as_drone)
     start_database(first, off.host)
     off.power_off()
@@ -328,7 +359,7 @@ def test_a_drone_finds_the_default_directory_of_its_earlier_address(servers):
     replace_on_queens(first)
     moved.stop_node("drone")
     (directory,) = (moved.directory / "hive" / "nodes").iterdir()
-    moved.type(steps(4)[1], directory)
+    moved.type([f"DRONE_DIR={directory}", *steps(4)[1]])
     start_drone()
     assert list(directory.parent.iterdir()) == [directory]
     await_rows(first)
@@ -340,7 +371,7 @@ def test_a_drone_finds_the_default_directory_of_its_earlier_address(servers):
     start_drone()
     assert f"another CA than the token directory={directory}" in moved.logs["drone"].read_text()
     moved.stop_node("drone")
-    moved.type(steps(4)[1], directory)
+    moved.type(steps(4)[1])
     start_drone("--data-dir", directory)
     await_rows(first)
 
