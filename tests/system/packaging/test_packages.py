@@ -75,8 +75,11 @@ def test_purging_the_package_deletes_its_secrets_and_leaves_files_of_others(tmp_
     def left():
         return sorted(str(path.relative_to(tmp_path)) for path in tmp_path.glob("**/hive*/*"))
 
-    others = ["etc/hive/conf", "var/lib/hive/metastore"]
-    for name in ("var/lib/hive/queen", "var/lib/hive/queen.old", "var/lib/hive/.local/state", "var/lib/hive-drone/tasks", *others):
+    with open(os.path.join(ROOT, "docs", "majority-lost.md"), encoding="utf-8") as file:
+        (rescue_copy,) = re.findall(r"cp -a \S+ /(\S+)", file.read())
+    others = sorted(["etc/hive/conf", "var/lib/hive/metastore", rescue_copy])
+    queens = [f"var/lib/hive/queen{suffix}" for suffix in ("", ".old", ".new", ".new.hive-work.tmp")]
+    for name in (*queens, "var/lib/hive/.local/state", "var/lib/hive-drone/tasks", *others):
         (tmp_path / name).mkdir(parents=True)
     with open(os.path.join(ROOT, "share", "systemd", "hive.conf"), encoding="utf-8") as file:
         tokens = re.findall(r"--token-file /(\S+)", file.read())
