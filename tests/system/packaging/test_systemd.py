@@ -280,7 +280,7 @@ def test_the_examples_start_a_cluster_of_three_machines_and_restore_it(tmp_path)
             start(number, "drone", later)
         run("wait", "--queens", "3", "--drones", "3")
         run("put", "a", "saved")
-        run("backup", "backup")
+        run("backup", "backups")
 
         with open(os.path.join(ROOT, "docs", "backups.md"), encoding="utf-8") as file:
             example = file.read().partition("If the queens are [services]")[2]
