@@ -13,7 +13,6 @@
 
 #define COMMIT_GAP_MS      250   /* between samples */
 #define COMMIT_PATIENCE_MS 10000 /* longer gaps are not interpolated */
-#define ELECTION_GAP_MS    1000  /* candidates within this time belong to one election, until one wins */
 
 static void spans_cut(struct spans *spans, int64_t from_ms)
 {
@@ -373,16 +372,23 @@ static int64_t nearest_election(const struct timeline *timeline, int64_t unix_ms
     return nearest_ms;
 }
 
-bool timeline_has_win(const struct timeline *timeline, int64_t from_ms, int64_t before_ms)
+int64_t timeline_first_win(const struct timeline *timeline, int64_t from_ms)
 {
+    int64_t first_ms = 0;
     for (size_t i = 0; i < timeline->count; i++) {
         const struct spans *roles = &timeline->rows[i].roles;
-        for (size_t j = 0; j < roles->count && roles->items[j].from_ms < before_ms; j++) {
+        for (size_t j = 0; j < roles->count && (!first_ms || roles->items[j].from_ms < first_ms); j++) {
             if (roles->items[j].state == TIMELINE_LEADER && roles->items[j].from_ms >= from_ms)
-                return true;
+                first_ms = roles->items[j].from_ms;
         }
     }
-    return false;
+    return first_ms;
+}
+
+bool timeline_has_win(const struct timeline *timeline, int64_t from_ms, int64_t before_ms)
+{
+    int64_t win_ms = timeline_first_win(timeline, from_ms);
+    return win_ms && win_ms < before_ms;
 }
 
 int timeline_count_wins(const struct timeline *timeline, int64_t from_ms, int64_t until_ms)
@@ -405,7 +411,7 @@ int timeline_count_wins(const struct timeline *timeline, int64_t from_ms, int64_
 /* The times are those of two consecutive candidacies. */
 static bool is_one_election(const struct timeline *timeline, int64_t earlier_ms, int64_t later_ms)
 {
-    return later_ms - earlier_ms <= ELECTION_GAP_MS && !timeline_has_win(timeline, earlier_ms, later_ms);
+    return !timeline_has_win(timeline, earlier_ms, later_ms);
 }
 
 int64_t timeline_election_before(const struct timeline *timeline, int64_t unix_ms)

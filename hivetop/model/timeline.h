@@ -109,6 +109,9 @@ struct term_start {
 size_t timeline_terms(const struct timeline *timeline, int64_t until_ms, struct term_start *terms,
                       size_t capacity);
 
+/* Returns the first time at `from_ms` or later at which a queen became leader, or 0 if none is known. */
+int64_t timeline_first_win(const struct timeline *timeline, int64_t from_ms);
+
 /* A queen became leader at `from_ms` or later, and before `before_ms`. */
 bool timeline_has_win(const struct timeline *timeline, int64_t from_ms, int64_t before_ms);
 
@@ -116,7 +119,8 @@ bool timeline_has_win(const struct timeline *timeline, int64_t from_ms, int64_t 
  * of leaders that were then killed, paused or restarted, and no transfers of the leadership. */
 int timeline_count_wins(const struct timeline *timeline, int64_t from_ms, int64_t until_ms);
 
-/* The start of the nearest election before or after that time; 0: none is known. */
+/* The start of the nearest election before or after that time; 0: none is known. All rounds up to a win are
+ * one election. */
 int64_t timeline_election_before(const struct timeline *timeline, int64_t unix_ms);
 int64_t timeline_election_after(const struct timeline *timeline, int64_t unix_ms);
 
