@@ -20,6 +20,7 @@
 #define DOUBLINGS      7
 #define FRAME_MS       100  /* between two frames while time passes */
 #define SCAN_MS        20   /* of reading a recording ahead, between two looks at the keyboard */
+#define REPORT_STEP_MS 100  /* between two moments that are searched for the report of a win */
 #define AGAIN_MS       2000 /* of playing on after an election: { then leads to the one before it */
 
 void playback_init(struct playback *playback, const struct model *live, struct replay *replay)
@@ -198,35 +199,84 @@ static void step(struct playback *playback, struct ui *ui, enum seek_kind kind, 
     playback_go(playback, ui, to_ms);
 }
 
-static void seek_election(struct playback *playback, struct ui *ui, bool is_before)
+/* Returns the time of the win of the election that began at `start_ms`, or `start_ms` if nobody has won. */
+static int64_t outcome_ms(const struct timeline *timeline, int64_t start_ms)
 {
-    const struct model *model = playback_model(playback);
-    const struct model *known = !playback->replay ? playback->live
-                                : is_before       ? model
-                                                  : replay_known(playback->replay);
-    int64_t offset_ms = model->unix_ms - model->now_ms;
-    int64_t from_ms = model->unix_ms - PLAYBACK_ELECTION_MS;
+    int64_t win_ms = start_ms ? timeline_first_win(timeline, start_ms) : 0;
+    return win_ms ? win_ms : start_ms;
+}
+
+/* Returns the start of the nearest election whose outcome is before or after `unix_ms`, or 0. */
+static int64_t find_election(const struct timeline *timeline, int64_t unix_ms, bool is_before)
+{
+    int64_t start_ms = timeline_election_before(timeline, unix_ms);
+    int64_t end_ms = outcome_ms(timeline, start_ms);
+    if (is_before)
+        return end_ms < unix_ms ? start_ms : timeline_election_before(timeline, start_ms);
+    return end_ms > unix_ms ? start_ms : timeline_election_after(timeline, unix_ms);
+}
+
+/* Returns the first moment from `from_ms` to `until_ms` at which a poll had reported the win of the Unix time
+ * `win_ms`. The moments are in the model's time. This changes the shown model. */
+static int64_t find_report(struct playback *playback, struct ui *ui, int64_t win_ms, int64_t from_ms,
+                           int64_t until_ms)
+{
+    for (int64_t at_ms = from_ms; at_ms < until_ms; at_ms += REPORT_STEP_MS) {
+        playback_go(playback, ui, at_ms);
+        /* The time of a win moves a little with the estimate of its queen's clock. */
+        if (timeline_first_win(&playback->shown->timeline, win_ms - REPORT_STEP_MS))
+            return at_ms;
+    }
+    return until_ms;
+}
+
+/* Returns the Unix time from which the keys for elections search. */
+static int64_t search_origin_ms(const struct playback *playback, bool is_before)
+{
+    int64_t shown_ms = playback_model(playback)->unix_ms;
+    if (!playback->is_past)
+        return shown_ms;
     int64_t passed_ms = playback->at_ms - playback->election_at_ms;
     int64_t again_ms = is_before && playback->is_running ? (int64_t)(AGAIN_MS * playback->speed) : 0;
     /* The two clocks differ by a little. So an election that is shown is not searched by time again. */
-    if (playback->is_past && playback->election_ms && passed_ms >= 0 && passed_ms <= again_ms)
-        from_ms = playback->election_ms;
-    int64_t start_ms = is_before ? timeline_election_before(&known->timeline, from_ms)
-                                 : timeline_election_after(&known->timeline, from_ms);
-    int64_t to_ms = start_ms + PLAYBACK_ELECTION_MS - offset_ms;
-    int64_t next_ms = timeline_election_after(&known->timeline, start_ms);
-    if (next_ms && next_ms - offset_ms <= to_ms) /* by then, the screen would show the next election */
-        to_ms = next_ms - offset_ms - 1;
-    if (start_ms == 0 || to_ms < first_ms(playback) || to_ms > last_ms(playback) + PLAYBACK_ELECTION_MS) {
+    if (playback->election_ms && passed_ms >= 0 && passed_ms <= again_ms)
+        return playback->election_ms;
+    return is_before ? shown_ms - PLAYBACK_ELECTION_MS : shown_ms;
+}
+
+/* Returns the timeline that knows most about the elections around the shown moment. A long recording is
+ * still being read at first, and the timeline of its end lacks its beginning. */
+static const struct timeline *timeline_to_search(const struct playback *playback, bool is_before)
+{
+    if (!playback->replay)
+        return &playback->live->timeline;
+    const struct model *read = replay_known(playback->replay);
+    int64_t ahead_ms = read->now_ms - playback->shown->now_ms;
+    bool knows_past = ahead_ms >= 0 && read->now_ms - RECORDING_START_MS < TIMELINE_KEPT_MS;
+    return is_before && !knows_past ? &playback->shown->timeline : &read->timeline;
+}
+
+static void seek_election(struct playback *playback, struct ui *ui, bool is_before)
+{
+    const struct timeline *timeline = timeline_to_search(playback, is_before);
+    int64_t offset_ms = playback_model(playback)->unix_ms - playback_model(playback)->now_ms;
+    int64_t start_ms = find_election(timeline, search_origin_ms(playback, is_before), is_before);
+    int64_t end_ms = outcome_ms(timeline, start_ms), to_ms = end_ms - offset_ms;
+    if (start_ms == 0 || to_ms + PLAYBACK_ELECTION_MS < first_ms(playback) || to_ms > last_ms(playback)) {
         ui_set_status(ui, playback->live, EVENT_INFO, "no %s election%s", is_before ? "earlier" : "later",
                       is_before && start_ms ? " in the history" : "");
         return;
     }
+    /* From the start of the next election on, the screen would show that one. */
+    int64_t next_ms = timeline_election_after(timeline, start_ms);
+    int64_t until_ms = next_ms ? next_ms - offset_ms - 1 : last_ms(playback);
     if (!playback->replay)
         playback->is_running = false;
     playback->was_moved = true;
-    playback_go(playback, ui, to_ms);
-    playback->election_ms = start_ms;
+    if (timeline_first_win(timeline, start_ms))
+        to_ms = find_report(playback, ui, end_ms, to_ms, until_ms);
+    playback_go(playback, ui, MIN(to_ms + PLAYBACK_ELECTION_MS, until_ms));
+    playback->election_ms = end_ms;
     playback->election_at_ms = playback->at_ms;
 }
 

@@ -9,7 +9,7 @@
 #include "recording/replay.h"
 #include "ui/ui.h"
 
-#define PLAYBACK_ELECTION_MS 1000 /* after its start, so that its events are there */
+#define PLAYBACK_ELECTION_MS 1000 /* after its win was seen, so that all its events are there */
 #define PLAYBACK_SPEED_MIN   (1.0 / 16)
 #define PLAYBACK_SPEED_MAX   64.0
 
@@ -42,7 +42,7 @@ struct playback {
     enum seek_kind pressed;
     int64_t pressed_ms;
     int steps;
-    /* The last election that was shown (unix), and at which moment. */
+    /* The outcome of the last election that was shown (unix), and at which moment it was shown. */
     int64_t election_ms;
     int64_t election_at_ms;
 };

@@ -61,7 +61,7 @@ def test_the_past_can_be_looked_at(start_local, open_terminal):
     terminal.press("0")
     terminal.await_text(rf"leader {second}, term {later} .*LIVE")
     terminal.press("{")
-    terminal.await_text(rf"FROZEN(.*\n)*.*ELECTION of term (?!{term}:)")  # a second after its start, it may still be open
+    terminal.await_text(rf"FROZEN(.*\n)*.*ELECTION of term (?!{term}:)\d+: q\d won")
     terminal.press("}")
     terminal.await_text("no later election")
     terminal.press("]")

@@ -393,6 +393,24 @@ TEST(the_history_is_limited_in_bytes)
     finish_past(past);
 }
 
+/* Polls q2 once a period for a minute, in which it makes the transitions of `script`. */
+static void watch_roles(struct model *model, const struct fixture_queen *script, int64_t period_ms)
+{
+    struct fixture_queen queen = follower;
+    for (int64_t at_ms = period_ms; at_ms <= 60000; at_ms += period_ms) {
+        model_set_time(model, FIXTURE_NOW_MS + at_ms, FIXTURE_UNIX_MS + at_ms);
+        for (size_t i = 0; i < LENGTH(script->transitions); i++) {
+            const struct fixture_transition *transition = &script->transitions[i];
+            if (!transition->term || -transition->before_ms > at_ms)
+                break;
+            queen.transitions[i] = *transition;
+            queen.state = transition->state;
+            queen.term = transition->term;
+        }
+        fixture_answer_queen(model, 2, QUEENS, 0, &queen);
+    }
+}
+
 /* Although the two clocks of the model are not read at the same moment. */
 TEST(each_election_is_shown_once)
 {
@@ -406,34 +424,67 @@ TEST(each_election_is_shown_once)
     past->model.listener = history_take;
     past->model.listener_context = &playback.history;
     playback.has_answers = true;
-    run(past, 99); /* before the clock is set */
-    struct fixture_queen queen = {.term = 7, .last = past->last, .commit = past->last};
+    struct fixture_queen queen = {0};
     for (int i = 0; i < 4; i++) {
         int64_t at_ms = 10000 * (i + 1);
         queen.transitions[2 * i] = (struct fixture_transition){-at_ms, 4 + i, HIVE_RAFT_CANDIDATE};
-        queen.transitions[2 * i + 1] = (struct fixture_transition){-at_ms - 40, 4 + i, HIVE_RAFT_FOLLOWER};
+        queen.transitions[2 * i + 1] = (struct fixture_transition){-at_ms - 40, 4 + i, HIVE_RAFT_LEADER};
     }
-    fixture_answer_queen(&past->model, 1, QUEENS, DRONES, &queen);
-    for (size_t i = 1; i < past->model.timeline.count; i++) /* no other candidates */
-        past->model.timeline.rows[i].roles.count = 0;
+    watch_roles(&past->model, &queen, 100);
     static const int stops[] = {4, 3, 2, 1, 1, 2, 3, 4, 4}; /* at both ends, nothing moves */
     for (size_t i = 0; i < LENGTH(stops); i++) {
         model_set_time(&past->model, past->model.now_ms + 299, past->model.unix_ms + 1);
         playback_seek(&playback, &ui, i < 5 ? SEEK_PREVIOUS_ELECTION : SEEK_NEXT_ELECTION,
                       past->model.now_ms);
         int64_t at_ms = playback_model(&playback)->unix_ms - FIXTURE_UNIX_MS - PLAYBACK_ELECTION_MS;
-        assert_in_range(at_ms, 10000 * stops[i], 10000 * stops[i] + 300);
+        assert_in_range(at_ms, 10000 * stops[i], 10000 * stops[i] + 400);
     }
     for (int stop = 3; stop > 0; stop--) { /* also if time goes on between two keys */
         playback_seek(&playback, &ui, SEEK_FREEZE, past->model.now_ms);
         assert_true(playback_turn(&playback, &ui, past->model.now_ms + 900, &wait_ms));
         playback_seek(&playback, &ui, SEEK_PREVIOUS_ELECTION, past->model.now_ms);
         int64_t at_ms = playback_model(&playback)->unix_ms - FIXTURE_UNIX_MS - PLAYBACK_ELECTION_MS;
-        assert_in_range(at_ms, 10000 * stop, 10000 * stop + 300);
+        assert_in_range(at_ms, 10000 * stop, 10000 * stop + 400);
     }
     playback_finish(&playback);
     finish_past(past);
     ui_finish(&ui);
+}
+
+/* The queen needs two slow rounds to win term 5, and two more for term 7. */
+static const struct fixture_queen slow_winner = {.transitions = {{-10000, 4, HIVE_RAFT_CANDIDATE},
+                                                                 {-15000, 5, HIVE_RAFT_CANDIDATE},
+                                                                 {-17100, 5, HIVE_RAFT_LEADER},
+                                                                 {-30000, 6, HIVE_RAFT_CANDIDATE},
+                                                                 {-35000, 7, HIVE_RAFT_CANDIDATE},
+                                                                 {-37100, 7, HIVE_RAFT_LEADER}}};
+
+TEST(the_keys_for_elections_land_on_the_wins_however_slow_the_queens_and_the_polls_are)
+{
+    static const uint64_t terms[] = {7, 5, 5, 7, 7}; /* at both ends, nothing moves */
+    for (int run = 0; run < 4; run++) {
+        struct past *past = start_past(true, HISTORY_BYTES);
+        struct playback playback;
+        watch_roles(&past->model, &slow_winner, run % 2 ? 5000 : STEP_MS);
+        stop_recording(past);
+        struct replay *replay = run < 2 ? NULL : replay_open(past->path, NULL);
+        while (replay && replay_scan(replay, 100))
+            continue;
+        playback_init(&playback, &past->model, replay);
+        struct history unused = playback.history;
+        playback.history = past->history;
+        past->history = unused;
+        playback_seek(&playback, &scene->ui, SEEK_LIVE, 0);
+        for (size_t i = 0; i < LENGTH(terms); i++) {
+            playback_seek(&playback, &scene->ui, i < 3 ? SEEK_PREVIOUS_ELECTION : SEEK_NEXT_ELECTION, 0);
+            const struct model *shown = playback_model(&playback);
+            assert_int_equal(fixture_node(shown, "q2")->health.raft_state, HIVE_RAFT_LEADER);
+            assert_int_equal(fixture_node(shown, "q2")->health.term, terms[i]);
+            assert_true(shown->unix_ms < FIXTURE_UNIX_MS + (terms[i] == 5 ? 22000 : 42000));
+        }
+        playback_finish(&playback);
+        finish_past(past);
+    }
 }
 
 TEST(a_held_key_goes_back_at_a_pace_that_does_not_depend_on_the_keyboard)
