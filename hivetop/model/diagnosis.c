@@ -840,10 +840,10 @@ static void judge_working(const struct model *model, const struct summary *summa
         set(diagnosis, SEVERITY_UNKNOWN, "",
             awaited->condition == CONDITION_UP ? "waiting for %s to catch up" : "contacting %s",
             awaited->name);
-    else if (summary->spare == 0 && !is_complete)
+    else if (summary->queens_up == summary->needed && !is_complete)
         set(diagnosis, SEVERITY_WARNING, "AT RISK", "one more failure %s all writes",
             summary->queens_unseen || model->has_cut_links ? "may stop" : "stops");
-    else if (!is_complete && quorum_has_cut_followers(model, summary))
+    else if (!is_complete && summary->spare == 0)
         set(diagnosis, SEVERITY_WARNING, "DEGRADED", "not all is well");
     else if (!is_complete)
         set(diagnosis, SEVERITY_WARNING, "DEGRADED", "the cluster survives %d more failure%s", summary->spare,
@@ -873,6 +873,9 @@ void diagnosis_make(const struct model *model, const struct summary *summary, st
     bool has_alarm = append_alarms(summary, &causes);
     append_causes(model, summary, &causes);
     bool has_cause = causes.text[0];
+    diagnosis->spare = summary->spare;
+    if (summary->spare > 0 && (!summary->leader || has_alarm || is_unstable(model, summary)))
+        diagnosis->spare = 0;
     if (summary->leader)
         append_stopped_drones(model, summary, &causes);
     if (checks_is_broken(&model->checks)) {

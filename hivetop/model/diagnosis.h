@@ -25,6 +25,8 @@ struct diagnosis {
     size_t causes_at;
     /* The places between two causes, counted from `causes_at`. */
     bool ends_cause[DIAGNOSIS_TEXT_BYTES];
+    /* The failures that the cluster survives: as in the summary, but none if writes do not work as it is. */
+    int spare;
     /* The node to look at first; empty: none. */
     char node[HIVE_ADDRESS_BYTES];
     /* One of its causes is about tasks: one finds no drone, fails again and again, or is held. */

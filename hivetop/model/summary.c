@@ -364,6 +364,35 @@ static void count_voters(const struct model *model, struct summary *summary)
                                 summary->queens_up + summary->queens_unseen >= summary->needed);
 }
 
+static bool is_working_voter(const struct model *model, const struct summary *summary,
+                             const struct node *node)
+{
+    if (!node || node->role != HIVE_ROLE_QUEEN || !has_vote(summary, node))
+        return false;
+    return is_up(node) || (summary->leader && is_led_elsewhere(model, summary, node));
+}
+
+/* Returns true if a link between two working voters has a fault that the count of voters does not cover. The
+ * next majority may depend on that link, and a delay or a loss can make each of its elections fail. A queen
+ * that is cut off from the leader is not counted anyway, so its other cuts do not matter. */
+static bool has_faulty_links(const struct model *model, const struct summary *summary)
+{
+    for (size_t i = 0; i < model->queen_count; i++) {
+        const struct node *from = model->nodes[i];
+        for (size_t j = 0; is_up(from) && j < from->health.fault_count; j++) {
+            const struct hive_fault *fault = &from->health.faults[j];
+            if (!fault->cut && fault->loss_percent <= 0 && !summary_is_delayed(model, fault))
+                continue;
+            const struct node *to = model_node(model, fault->to);
+            if (!is_working_voter(model, summary, from) || !is_working_voter(model, summary, to))
+                continue;
+            if (!fault->cut || (is_in_contact(model, summary, from) && is_in_contact(model, summary, to)))
+                return true;
+        }
+    }
+    return false;
+}
+
 void summary_of(const struct model *model, struct summary *summary)
 {
     *summary = (struct summary){0};
@@ -391,6 +420,8 @@ void summary_of(const struct model *model, struct summary *summary)
     }
     summary->is_old = !is_up_any && summary->term > 0;
     summary->spare = summary->queens_up - summary->needed;
+    if (summary->spare > 0 && has_faulty_links(model, summary))
+        summary->spare = 0;
 }
 
 const struct node *summary_leader(const struct model *model)
@@ -575,28 +606,6 @@ static bool has_quorum(const struct model *model, const struct summary *summary,
 bool quorum_exists(const struct model *model, const struct summary *summary)
 {
     return has_quorum(model, summary, NULL);
-}
-
-static bool is_voter_in_contact(const struct model *model, const struct summary *summary,
-                                const struct node *node)
-{
-    bool works = is_up(node) || (summary->leader && is_led_elsewhere(model, summary, node));
-    return works && has_vote(summary, node) && is_in_contact(model, summary, node);
-}
-
-bool quorum_has_cut_followers(const struct model *model, const struct summary *summary)
-{
-    for (size_t i = 0; i < model->queen_count; i++) {
-        const struct node *one = model->nodes[i];
-        if (!is_voter_in_contact(model, summary, one))
-            continue;
-        for (size_t j = 0; j < i; j++) {
-            const struct node *other = model->nodes[j];
-            if (quorum_is_cut(one, other) && is_voter_in_contact(model, summary, other))
-                return true;
-        }
-    }
-    return false;
 }
 
 bool quorum_is_lost_by(const struct model *model, const struct action *action)

@@ -36,7 +36,8 @@ struct summary {
     bool is_divided;
     /* For a majority. */
     int needed;
-    /* How many more voters may fail; negative if the majority is lost. */
+    /* How many more voters may fail; negative if the majority is lost. It is 0, too, if links between the
+     * remaining voters have faults, since nothing can be promised then. */
     int spare;
     /* `drones_up`: they answer or the leader reaches them, and their link to it is not cut. */
     int drones_up, drones;
@@ -102,10 +103,6 @@ bool summary_is_voter(const struct summary *summary, const struct node *node);
 
 /* A voter reaches a majority, itself included. */
 bool quorum_exists(const struct model *model, const struct summary *summary);
-
-/* Returns true if a link is cut between two voters that both work with the leader. Then `spare` holds only
- * while this leader lasts, because the others may be unable to elect a new one. */
-bool quorum_has_cut_followers(const struct model *model, const struct summary *summary);
 
 /* A queen reaches a majority now, and none would after the action. */
 bool quorum_is_lost_by(const struct model *model, const struct action *action);

@@ -38,14 +38,12 @@ static void add_database(const struct model *model, cJSON *object, const struct 
     add_figure(model, json, "quota_bytes", (uint64_t)parts->quota_bytes);
 }
 
-static void add_health(const struct model *model, const struct summary *summary, cJSON *object)
+static void add_health(const struct summary *summary, const struct diagnosis *diagnosis, cJSON *object)
 {
-    struct diagnosis diagnosis;
-    diagnosis_make(model, summary, &diagnosis);
     cJSON *json = cJSON_AddObjectToObject(object, "health");
-    cJSON_AddBoolToObject(json, "well", diagnosis.severity == SEVERITY_WELL);
-    cJSON_AddStringToObject(json, "state", diagnosis.state);
-    cJSON_AddStringToObject(json, "text", diagnosis.text);
+    cJSON_AddBoolToObject(json, "well", diagnosis->severity == SEVERITY_WELL);
+    cJSON_AddStringToObject(json, "state", diagnosis->state);
+    cJSON_AddStringToObject(json, "text", diagnosis->text);
     add_fact(json, "members", &summary->members);
     add_fact(json, "alarms", &summary->alarms);
 }
@@ -158,18 +156,20 @@ static void add_alarms(const struct summary *summary, cJSON *json)
 void summary_json(const struct model *model, struct hive_buffer *out)
 {
     struct summary summary;
+    struct diagnosis diagnosis;
     summary_of(model, &summary);
+    diagnosis_make(model, &summary, &diagnosis);
     cJSON *json = cJSON_CreateObject();
     add_text_or_null(json, "cluster", model->cluster);
     cJSON_AddNumberToObject(json, "time_ms", (double)model->unix_ms);
-    add_health(model, &summary, json);
+    add_health(&summary, &diagnosis, json);
     /* Scripts rely on the types of "quorum" and "alarms". "health" shows whether they were observed. */
     cJSON *quorum = cJSON_AddObjectToObject(json, "quorum");
     cJSON_AddNumberToObject(quorum, "queens", summary.queens);
     cJSON_AddNumberToObject(quorum, "up", summary.queens_up);
     cJSON_AddNumberToObject(quorum, "unseen", summary.queens_unseen);
     cJSON_AddNumberToObject(quorum, "needed", summary.needed);
-    cJSON_AddNumberToObject(quorum, "spare", summary.spare);
+    cJSON_AddNumberToObject(quorum, "spare", diagnosis.spare);
     add_text_or_null(json, "leader", summary.leader ? summary.leader->address : NULL);
     add_text_or_null(json, "leader_name", summary.leader ? summary.leader->name : NULL);
     add_figure(model, json, "term", summary.term);

@@ -189,6 +189,64 @@ TEST(no_failure_is_promised_to_be_survived_if_links_between_followers_are_cut)
     assert_string_equal(diagnosis.text, "not all is well: q5 is down, 3 links are cut");
 }
 
+/* Returns `quorum.spare` of the JSON, and checks that the header promises no other number. */
+static int spare_in_json(const struct model *model)
+{
+    struct hive_buffer text = {0};
+    summary_json(model, &text);
+    cJSON *json = cJSON_Parse(text.data);
+    int spare = cJSON_GetObjectItem(cJSON_GetObjectItem(json, "quorum"), "spare")->valueint;
+    const char *promise = strstr(text.data, "survives ");
+    if (promise)
+        assert_int_equal(strtol(promise + strlen("survives "), NULL, 10), spare);
+    assert_true(spare > 0 || !promise);
+    cJSON_Delete(json);
+    hive_buffer_finish(&text);
+    return spare;
+}
+
+TEST(no_failure_is_promised_to_be_survived_while_links_between_the_remaining_queens_have_faults)
+{
+    static const struct {
+        const char *down, *from;
+        char role;
+        int to;
+        struct hive_fault fault;
+        int spare;
+    } cases[] = {
+        {"q5", "q2", 'q', 1, {.delay_ms = 300}, 0},
+        {"q5", "q1", 'q', 2, {.jitter_ms = 300}, 0},
+        {"q5", "q2", 'q', 3, {.loss_percent = 50}, 0},
+        {"q5", "q2", 'q', 3, {.cut = true}, 0},
+        {"", "q2", 'q', 3, {.cut = true}, 0},
+        {"", "q2", 'q', 1, {.delay_ms = 300}, 0},
+        {"q3q4q5", "q2", 'q', 1, {.delay_ms = 300}, -1},
+        /* These links are not needed. */
+        {"q5", "q2", 'q', 5, {.delay_ms = 300}, 1},
+        {"q5", "q5", 'q', 2, {.delay_ms = 300}, 1},
+        {"q5", "q1", 'd', 1, {.delay_ms = 300}, 1},
+        {"", "q1", 'q', 2, {.cut = true}, 1},
+    };
+    for (size_t i = 0; i < LENGTH(cases); i++) {
+        struct model *model = calm_model(scene, 5, 3);
+        struct hive_health *health = &fixture_node(model, cases[i].from)->health;
+        health->faults = hive_calloc(1, sizeof *health->faults);
+        health->faults[health->fault_count++] = cases[i].fault;
+        fixture_address(cases[i].role, cases[i].to, health->faults[0].to);
+        fail_nodes(model, cases[i].down);
+        assert_int_equal(spare_in_json(model), cases[i].spare);
+        assert_null(strstr(screen_text(scene, 120, 35, false), "AT RISK"));
+    }
+}
+
+TEST(no_failure_is_spare_without_a_leader)
+{
+    struct model *model = calm_model(scene, 5, 3);
+    assert_int_equal(spare_in_json(model), 2);
+    fail_nodes(model, "q1");
+    assert_int_equal(spare_in_json(model), 0);
+}
+
 TEST(without_drones_the_tasks_that_wait_are_counted)
 {
     static const char *const texts[] = {"no task can run", "a task waits, and none can run",
