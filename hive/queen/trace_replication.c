@@ -69,7 +69,8 @@ void trace_replication_write(struct trace *trace, const struct raft *raft, const
         struct trace_event event = {.voters = (int)raft_configuration_voters(raft_configuration(raft))};
         EVENT_VALUE(&event) = value;
         add_step(trace, HIVE_EVENT_APPENDED, raft_leader(raft), event);
-        if (raft_leader(raft) == trace->self)
+        /* A leader can lose its majority in the very step in which it appends the entry. */
+        if (raft_leader(raft) == trace->self || !raft_leader(raft))
             trace_add_voters(trace, raft_configuration(raft), entry->term, entry->index);
     }
 }

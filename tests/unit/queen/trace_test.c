@@ -2,9 +2,13 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/load.h"
+#include "client/replication_events.h"
 #include "client/story.h"
 #include "lib/unit.h"
 #include "queen/trace.h"
+#include "state/command.h"
+#include "unit/raft/fixture.h"
 
 static struct trace trace;
 
@@ -89,4 +93,31 @@ TEST(a_long_list_of_voters_takes_several_events_and_splits_no_address)
             assert_string_equal(address, configuration.members[count++].address);
     }
     assert_int_equal(count, HIVE_QUEENS - 1);
+}
+
+TEST(a_leader_that_steps_down_in_the_step_of_its_append_still_lists_its_voters)
+{
+    struct fsm_command put = {.type = FSM_KV_PUT,
+                              .key = {.data = LOAD_FOLLOWED_KEY, .size = strlen(LOAD_FOLLOWED_KEY)},
+                              .value = {.data = "1", .size = 1}};
+    struct hive_buffer command = {0};
+    uint64_t number = 0;
+    fsm_command_encode(&put, &command);
+    begin_cluster(3, 3);
+    isolate(1);
+    run(10 * RAFT_NETWORK_ELECTION_MAX_MS);
+    assert_int_equal(leader_of(1), 0);
+    struct raft_entry entry = {.type = RAFT_ENTRY_COMMAND,
+                               .index = 9,
+                               .term = term_of(1),
+                               .data = command.data,
+                               .bytes = command.size};
+    memset(&trace, 0, sizeof trace);
+    trace.self = 1;
+    trace_replication_write(&trace, node(1)->raft,
+                            &(struct raft_update){.entries = &entry, .entry_count = 1});
+    assert_int_equal(trace_next_event(&trace, number, &number)->kind, HIVE_EVENT_APPENDED);
+    const struct trace_event *voters = trace_next_event(&trace, number, &number);
+    assert_true(voters && voters->kind == HIVE_EVENT_VOTERS && voters->voters == 3);
+    hive_buffer_finish(&command);
 }
