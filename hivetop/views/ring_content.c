@@ -196,8 +196,8 @@ static void add_relations(struct ring *ring, const struct model *model, int at)
 }
 
 /* Marks the queens that have the write now, and those that know of its commit. Messages are drawn late, so
- * their effects must be, too. A queen reports nothing about an entry that it has received before its restart,
- * so its commit index decides then. */
+ * their effects must be, too. The diagram has no steps for a queen that catches up later, so the commit
+ * indexes decide once the diagram has come to rest. */
 static void show_present_holders(struct ring *ring, const struct view *view)
 {
     const struct write_diagram *write = view->election.write;
@@ -207,11 +207,11 @@ static void show_present_holders(struct ring *ring, const struct view *view)
         count--;
     if (count > 0)
         show_holders(ring, write, &write->steps[count - 1]);
-    for (int i = 0; count > 0 && write->steps[count - 1].informed && i < ring->count; i++) {
-        const struct node *queen = view->model->nodes[i];
-        bool has_returned = queen->since_ms > write->begin_us / 1000;
-        ring->nodes[i].has_commit |= has_returned && queen->health.log_commit >= write->index;
-    }
+    int64_t settled_us = election_settled_us(view->model->unix_ms * 1000, view->model->slow);
+    const struct write_step *last = count > 0 ? &write->steps[count - 1] : NULL;
+    for (int i = 0; last && last->informed && last->time_us <= settled_us && i < ring->count; i++)
+        if (!ring->nodes[i].is_down && view->model->nodes[i]->health.log_commit >= write->index)
+            ring->nodes[i].has_entry = ring->nodes[i].has_commit = true;
     for (int i = 0; i < ring->message_count; i++)
         if (ring->messages[i].label == write->text)
             ring->nodes[ring->messages[i].to].has_entry = false;
