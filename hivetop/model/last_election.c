@@ -180,13 +180,23 @@ static void find_election(struct last_election *last, const struct model *model)
         election_finish(election);
 }
 
+/* Returns true if the write is newer than the election, and so takes its place. */
+static bool is_newer(const struct write_diagram *write, const struct election *election)
+{
+    if (!write->count)
+        return false;
+    if (!write->decided_us)
+        return write->steps[write->count - 1].time_us >= election->begin_us;
+    return write->decided_us >= (election->is_won ? election->won_us : election->begin_us);
+}
+
 void last_election_init(struct last_election *last, const struct model *model)
 {
     *last = (struct last_election){0};
     struct write_diagram *write = &last->write;
     find_election(last, model);
     choose_write(model, write);
-    if (!write->count || write->steps[write->count - 1].time_us < last->election.begin_us) {
+    if (!is_newer(write, &last->election)) {
         write_finish(write);
         return;
     }

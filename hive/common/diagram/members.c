@@ -15,8 +15,7 @@ static bool reports_voters(const struct hive_event *event)
 
 /* ---- signs of a change ---- */
 
-/* Returns true if the first event about the queen is its start, after `time_us`. */
-static bool has_come_after(const struct hive_story *story, const char *name, int64_t time_us)
+bool members_has_come_after(const struct hive_story *story, const char *name, int64_t time_us)
 {
     for (const struct hive_event *event = story->items; event < story_end(story); event++) {
         if (event_is_in(event->kind, EVENTS_OF_LINKS) || strcmp(event->node, name) != 0)
@@ -61,7 +60,7 @@ static bool has_changed(const struct hive_story *story, const struct lanes *pres
             first_of_term = event;
     }
     for (int lane = 0; first_of_term && lane < present->count; lane++)
-        if (has_come_after(story, present->names[lane], first_of_term->time_us))
+        if (members_has_come_after(story, present->names[lane], first_of_term->time_us))
             return true;
     return false;
 }
@@ -116,7 +115,7 @@ struct members members_find(const struct members_source *source, const struct hi
     for (int lane = 0; lane < present->count; lane++) {
         if (!source->has_changed)
             members.voters |= add_lane(lanes, present->names[lane]);
-        else if (!has_come_after(source->story, present->names[lane], event->time_us))
+        else if (!members_has_come_after(source->story, present->names[lane], event->time_us))
             add_lane(lanes, present->names[lane]);
     }
     members.count = lanes_size(members.voters);

@@ -33,6 +33,9 @@ void members_source_init(struct members_source *source, const struct hive_story 
 struct members members_find(const struct members_source *source, const struct hive_event *event,
                             struct lanes *lanes);
 
+/* Returns true if the first event about the queen is its start, after `time_us`. */
+bool members_has_come_after(const struct hive_story *story, const char *name, int64_t time_us);
+
 /* Returns the size of a majority, or 0 if it is unknown. */
 int members_needed(struct members members);
 

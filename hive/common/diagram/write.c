@@ -22,6 +22,8 @@ struct search {
     /* The state as of the last event that was taken. */
     struct lanes_scene scene;
     lanes_set holders, catching_up, caught_up;
+    /* The queens that get no more steps, because the write is decided. */
+    lanes_set finished;
     /* For each leader, the queens that are known to have got a copy from it. */
     lanes_set receivers[LANES_MAX];
     /* The number of queens without a lane, such as learners, that have the entry. */
@@ -210,14 +212,18 @@ static bool is_lost(const struct search *search)
            write_step(search->write, WRITE_REPLACE);
 }
 
-/* Returns the queens whose fate still matters to the write: those that lack a committed entry, or hold an
- * entry that a new leader may replace. Before a commit or a new leader, all queens matter. */
+/* Returns true if the outcome of the write is known: it is committed, or it is lost. */
+static bool is_decided(const struct search *search)
+{
+    return search->is_committed || write_step(search->write, WRITE_SUCCESS) || is_lost(search);
+}
+
+/* Returns the queens whose fate still matters to the write. These are all queens at first, then those with an
+ * entry that a new leader may replace, and none once the write is decided. */
 static lanes_set pending(const struct search *search)
 {
-    if (!search->write->index || is_lost(search))
+    if (!search->write->index || is_decided(search))
         return 0;
-    if (search->is_committed)
-        return ~(search->holders | search->caught_up);
     return search->successors ? search->holders & ~search->caught_up : UINT64_MAX;
 }
 
@@ -267,13 +273,10 @@ static void take_entry_event(struct search *search, const struct hive_event *eve
     } else if (event->kind == HIVE_EVENT_SENT) {
         add_step(write, WRITE_SEND, event, peer, node, peer);
     } else if (event->kind == HIVE_EVENT_STORED) {
-        /* A later leader does not count the copies of this entry (figure 8 of the Raft paper), so they are
-         * only news if a queen catches up after the commit. */
-        bool is_news = is_author || (search->is_committed && peer & search->catching_up);
         search->is_countable |= peer == node && is_author;
         search->holders |= peer;
-        if (!is_news)
-            return;
+        if (!is_author)
+            return; /* a later leader does not count the copies of this entry (figure 8 of the Raft paper) */
         search->receivers[lanes_first(node)] |= peer;
         add_step(write, WRITE_COPY, event, peer, peer & ~node, node);
     } else {
@@ -282,6 +285,7 @@ static void take_entry_event(struct search *search, const struct hive_event *eve
         else if (is_author || (node & search->successors && !search->is_committed))
             add_step(write, is_author ? WRITE_COMMIT : WRITE_LATE_COMMIT, event, node, 0, 0);
         search->is_committed = true;
+        search->catching_up &= search->holders;
     }
 }
 
@@ -360,6 +364,47 @@ static void take_event(struct search *search, const struct hive_event *event)
     }
 }
 
+/* Returns the queens whose part in a decided write is over with this event. The messages that are under way
+ * at the decision still belong to the write. What follows a fault or an election does not, and neither does
+ * the entry's way to a queen that catches up later. */
+static lanes_set finished_by(const struct search *search, const struct hive_event *event)
+{
+    const struct write_diagram *write = search->write;
+    bool is_fault = event_is_in(event->kind, EVENTS_OF_FAULTS) && scene_victims(&write->lanes, event);
+    if (is_fault || event->kind == HIVE_EVENT_LEADER)
+        return UINT64_MAX;
+    /* By another host's clock, the decision may precede the first copies. The leader's own order holds. */
+    bool has_commit = write_step(write, WRITE_COMMIT) || write_step(write, WRITE_LATE_COMMIT);
+    bool is_late_copy = event->kind == HIVE_EVENT_SENT && has_commit;
+    if (is_late_copy || event->kind == HIVE_EVENT_BEHIND || event->kind == HIVE_EVENT_MISMATCH)
+        return scene_lane(&write->lanes, event->peer);
+    return 0;
+}
+
+/* Adds a step for each event that concerns the write. The client's answer is a step whenever it comes. */
+static void add_steps(struct search *search, const struct hive_event *request)
+{
+    struct write_diagram *write = search->write;
+    for (const struct hive_event *event = search->story->items; event < story_end(search->story); event++) {
+        int count = write->count;
+        if (is_decided(search))
+            search->finished |= finished_by(search, event);
+        if (event_is_in(event->kind, EVENTS_OF_FAULTS))
+            take_fault(search, event);
+        else if (event >= request || event_is_in(event->kind, EVENTS_OF_ENTRY))
+            take_event(search, event); /* another host may date an event of the entry too early */
+        if (!is_decided(search)) {
+            search->finished = 0; /* a copy of an entry that seemed lost can turn up */
+            write->decided_us = 0;
+        } else if (!write->decided_us) {
+            write->decided_us = event->time_us;
+        }
+        bool is_of_queens = write->count > count && !event_is_in(event->kind, EVENTS_OF_WRITER);
+        if (is_of_queens && !(write->steps[count].actors & ~search->finished))
+            write->count = count;
+    }
+}
+
 /* ---- order, arrows and counts ---- */
 
 /* Sorts the steps by time. The clocks of two processes may disagree, so a step moves behind a cause that
@@ -391,10 +436,15 @@ static void set_scenes(const struct search *search)
 {
     struct write_diagram *write = search->write;
     struct lanes_scene scene = {0};
+    for (int lane = 0; lane < write->lanes.count; lane++) /* a later leader may not have existed yet */
+        if (members_has_come_after(search->story, write->lanes.names[lane], write->begin_us))
+            scene.down |= LANES_BIT(lane);
     const struct hive_event *event = search->story->items;
     for (struct write_step *step = write->steps; step < write->steps + write->count; step++) {
         for (; event < story_end(search->story) && event->time_us <= step->time_us; event++) {
             scene_apply(&write->lanes, event, &scene);
+            if (event->kind == HIVE_EVENT_STARTED) /* the launcher's event may be missing */
+                scene.down &= ~scene_lane(&write->lanes, event->node);
             if (event->kind == HIVE_EVENT_LEADER)
                 scene.leaders |= scene_lane(&write->lanes, event->node);
             else if (event->kind == HIVE_EVENT_FOLLOWER || event->kind == HIVE_EVENT_STARTED)
@@ -420,6 +470,18 @@ static bool has_arrived(const struct search *search, const struct write_step *st
     return false;
 }
 
+/* Returns true if a later term than that of the entry is known to have a leader. The author may not know that
+ * yet, and the election may even precede the request. */
+static bool has_later_leader(const struct search *search)
+{
+    for (const struct hive_event *event = search->story->items; event < story_end(search->story); event++) {
+        bool shows_leader = event->kind == HIVE_EVENT_LEADER || event->kind == HIVE_EVENT_FOLLOWS;
+        if (shows_leader && event->term > search->write->term)
+            return true;
+    }
+    return false;
+}
+
 /* Sets the arrows, counts and holders of all steps. Returns the copies with which the author still waits for
  * a majority, or 0 if it has stopped counting. */
 static int count_copies(const struct search *search, int64_t settled_us)
@@ -432,9 +494,8 @@ static int count_copies(const struct search *search, int64_t settled_us)
             step->silent = step->time_us <= settled_us ? step->reached : 0;
             step->reached = 0;
         }
-        /* A new leader may replace copies, and a queen that catches up is too late to count. */
-        if (step->kind == WRITE_NEW_LEADER || (step->kind == WRITE_BEHIND && informed) ||
-            step->time_us >= search->change_us)
+        /* A new leader may replace copies. */
+        if (step->kind == WRITE_NEW_LEADER || step->time_us >= search->change_us)
             is_counting = false;
         if (step->kind == WRITE_COPY && step->event->voters)
             counted |= step->actors & write->members.voters;
@@ -453,7 +514,7 @@ static int count_copies(const struct search *search, int64_t settled_us)
         step->informed = informed;
     }
     bool is_waiting = is_counting && search->change_us == INT64_MAX && !search->is_term_over &&
-                      !(search->scene.down & search->author);
+                      !(search->scene.down & search->author) && !has_later_leader(search);
     return is_waiting ? lanes_size(counted) : 0;
 }
 
@@ -494,12 +555,7 @@ void write_find(struct write_diagram *write, const struct hive_story *story, con
     find_entry(&search, request);
     choose_lanes(&search, request);
     search.change_us = find_change(&search);
-    for (const struct hive_event *event = story->items; event < story_end(story); event++) {
-        if (event_is_in(event->kind, EVENTS_OF_FAULTS))
-            take_fault(&search, event);
-        else if (event >= request || event_is_in(event->kind, EVENTS_OF_ENTRY))
-            take_event(&search, event); /* another host may date an event of the entry too early */
-    }
+    add_steps(&search, request);
     sort_steps(write);
     if (is_lost(&search) && !write_step(write, WRITE_SUCCESS)) {
         int64_t last_us = write->steps[write->count - 1].time_us;

@@ -1,6 +1,6 @@
 /* Turns one write of a story into a list of steps, and the steps into a diagram: from the client's request to
  * the commit, or to the repair that replaces its entry. Each step is an event, and each arrowhead rests on an
- * event of its receiver. Pure. */
+ * event of its receiver. A queen that catches up is drawn only while the write's outcome is open. Pure. */
 #ifndef DIAGRAM_WRITE_H
 #define DIAGRAM_WRITE_H
 
@@ -62,8 +62,8 @@ struct write_diagram {
     uint64_t index, term;
     /* The members when the entry was appended. */
     struct members members;
-    /* The time of the request. */
-    int64_t begin_us;
+    /* The time of the request, and the time from which the write is known to be committed or lost, or 0. */
+    int64_t begin_us, decided_us;
     /* The title, such as "x=1: committed in 2.1 ms". Condensing does not change it. */
     char title[LANES_TEXT_BYTES];
 };

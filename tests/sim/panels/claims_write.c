@@ -377,6 +377,24 @@ static void check_lanes(const struct claim *claim, const struct write_diagram *w
     claims_check_lanes(claim, write->members, others, write_step(write, WRITE_APPEND));
 }
 
+/* Once the diagram shows a commit, no queen has a step after its next start or resumption. */
+static void check_end(const struct claim *claim, const struct write_diagram *write)
+{
+    bool has_ended = true;
+    int64_t commit_us = TRUTH_NEVER;
+    for (const struct write_step *step = write->steps; step < write->steps + write->count; step++) {
+        if (step->kind == WRITE_COMMIT || step->kind == WRITE_LATE_COMMIT || step->kind == WRITE_SUCCESS)
+            commit_us = MIN(commit_us, step->time_us);
+        if (step->kind == WRITE_SUCCESS || step->kind == WRITE_UNKNOWN || step->time_us <= commit_us)
+            continue;
+        EACH_QUEEN(queen, claim_queens_of(claim, step->actors))
+            for (const struct truth_state *state = truth_at(queen, step->time_us); state->time_us > commit_us;
+                 state--)
+                has_ended &= state[-1].is_up && !state[-1].is_paused;
+    }
+    claims_count("a committed write takes no more steps", has_ended, claim);
+}
+
 void claims_check_write(const struct write_diagram *write)
 {
     struct claim claim = {.text = write->title,
@@ -393,6 +411,7 @@ void claims_check_write(const struct write_diagram *write)
         check_lanes(&claim, write);
     if (!claims_judge(title_rules, &claim))
         claims_count("the title has a judge", false, &claim);
+    check_end(&claim, write);
     for (int i = 0; i < write->count; i++) {
         const struct write_step *step = &write->steps[i];
         claim.row = &write->lanes.rows[i];

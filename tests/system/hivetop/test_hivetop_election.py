@@ -240,7 +240,7 @@ def test_a_write_at_a_leader_that_is_cut_off_is_replaced(state, open_terminal):
     assert not events(state, "committed") and value(state) == ""
 
 
-def test_a_queen_that_was_down_catches_up(state, open_terminal):
+def test_a_decided_write_takes_no_more_steps_and_leaves_the_panel_to_an_election(state, open_terminal):
     terminal, leader, follower = watch_leader(state, open_terminal)
     state.order("kill", follower)
     terminal.select(leader)
@@ -248,11 +248,12 @@ def test_a_queen_that_was_down_catches_up(state, open_terminal):
     index = int(terminal.await_text(r"as entry (\d+)")[1])
     terminal.await_text("answers the client: success")
     state.order("restart", follower)
-    terminal.await_text(rf"{follower} answers; {leader} guesses next index \d+")
-    terminal.await_text(f"{follower} has caught up: match index {index}")
-    kill_leader(state, terminal)
-    terminal.await_text("ELECTION of term")
-    terminal.await_text("sees the leader's connection close")
+    terminal.await_text(f"{follower} has caught up with {leader} to match index {index}")
+    terminal.await_text("WRITE x=1: committed .* ago")
+    assert "next index" not in terminal.text()
+    state.order("wipe", leader)
+    terminal.await_text(f"{leader} has caught up with")
+    terminal.await_text(r"ELECTION of term \d+: q\d won")
 
 
 def test_the_entry_travels_in_slow_motion(state, open_terminal):

@@ -178,30 +178,92 @@ TEST(a_write_at_a_leader_that_is_cut_off_waits_and_is_replaced)
                "         Nobody was lied to: without a majority, x=1 got no success.\n");
 }
 
-TEST(a_queen_that_was_down_catches_up)
+/* The leader of the term sends the entry to a queen that lacks it. */
+static void catch_up(int ms, int leader, int queen, uint64_t term)
+{
+    ADD(ms, leader, BEHIND, queen, .term = term, .from = 7, .to = 0);
+    ADD(ms + 10, leader, MISMATCH, queen, .term = term, .from = 5);
+    ADD(ms + 10, leader, SENT, queen, ENTRY);
+    ADD(ms + 15, queen, APPENDED, leader, ENTRY, .from = 1, .voters = 3);
+    ADD(ms + 20, leader, STORED, queen, ENTRY, .voters = 1);
+    ADD(ms + 20, leader, CAUGHT_UP, queen, .term = term, .to = 7);
+}
+
+TEST(a_queen_that_was_down_catches_up_and_completes_the_majority)
 {
     begin();
-    ADD(-500, 3, KILLED, 0, .term = 0);
+    ADD(-600, 2, KILLED, 0, .term = 0);
+    ADD(-50, 3, KILLED, 0, .term = 0);
     append_at_q1(0);
-    sync_at_q1(2);
-    commit_with_q2(2);
-    ADD(3000, 3, RUN, 0, .term = 0);
-    ADD(3010, 1, BEHIND, 3, .term = 1, .from = 7, .to = 0);
-    ADD(3020, 1, MISMATCH, 3, .term = 1, .from = 5);
-    ADD(3020, 1, SENT, 3, ENTRY);
-    ADD(3030, 1, STORED, 3, ENTRY, .voters = 1);
-    ADD(3030, 1, CAUGHT_UP, 3, .term = 1, .to = 7);
-    expect(9, "x=1: committed in 4.0 ms\n"
-              "         q1  q2  q3  client\n"
-              " 0.0 ms  |<----------o     the client sends x=1 to q1\n"
-              " 1.0 ms  +   |       |     q1 appends it to its log as entry 7\n"
-              " 1.0 ms  o-->|       |     q1 sends a copy to q2\n"
-              " 4.0 ms  #   |       |  ** 2 of 3: committed, as a majority has it\n"
-              " 4.0 ms  Y---------->|     q1 answers the client: success\n"
-              " 3.01 s  |<------o   |     q3 answers; q1 guesses next index 7\n"
-              " 3.02 s  |<------N   |     q3's log does not match: next index 5\n"
-              " 3.02 s  o------>|   |     q1 sends a copy to q3\n"
-              " 3.03 s  |<------Y   |     q3 has caught up: match index 7\n");
+    ADD(100, 3, RUN, 0, .term = 0);
+    catch_up(110, 1, 3, 1);
+    ADD(131, 1, COMMITTED, 0, ENTRY);
+    struct write_diagram write = {0};
+    draw(&write, 3, 20);
+    assert_non_null(write_step(&write, WRITE_BEHIND));
+    assert_non_null(write_step(&write, WRITE_MISMATCH));
+    assert_non_null(write_step(&write, WRITE_CAUGHT_UP));
+    assert_int_equal(write.steps[write.count - 1].kind, WRITE_COMMIT);
+    write_finish(&write);
+}
+
+static int64_t last_step_us(void)
+{
+    struct write_diagram write = {0};
+    draw(&write, 3, 40);
+    int64_t time_us = write.steps[write.count - 1].time_us;
+    write_finish(&write);
+    return time_us;
+}
+
+TEST(a_committed_write_takes_no_more_steps_for_whatever_reason_a_queen_catches_up)
+{
+    enum { RESTARTED, RESUMED, SLOW, WAITING_IN_LINE, WIPED_FOLLOWER, WIPED_LEADER, REASONS };
+    for (int reason = 0; reason < REASONS; reason++) {
+        begin();
+        if (reason == RESTARTED)
+            ADD(-500, 3, KILLED, 0, .term = 0);
+        if (reason == RESUMED)
+            ADD(-500, 3, PAUSED, 0, .term = 0);
+        append_at_q1(0);
+        sync_at_q1(2);
+        commit_with_q2(2);
+        int64_t end_us = last_step_us();
+        int leader = reason == WIPED_LEADER ? 2 : 1, queen = 3;
+        if (reason == WIPED_FOLLOWER || reason == WIPED_LEADER) {
+            queen = 3 - leader;
+            ADD(2900, queen, TERMINATED, 0, .term = 0);
+        }
+        if (reason == WIPED_LEADER)
+            ADD(2910, 2, LEADER, 0, .term = 2);
+        if (reason == RESUMED) { /* the copy has waited in its socket */
+            ADD(3000, 3, RESUMED, 0, .term = 0);
+            ADD(3010, 1, STORED, 3, ENTRY, .voters = 1);
+        } else if (reason == WAITING_IN_LINE) {
+            ADD(3000, 1, SENT, 3, ENTRY);
+            ADD(3010, 1, STORED, 3, ENTRY, .voters = 1);
+        } else {
+            if (reason != SLOW)
+                ADD(3000, queen, RUN, 0, .term = 0);
+            catch_up(3010, leader, queen, (uint64_t)leader);
+        }
+        ADD(3050, queen, COMMITTED, leader, ENTRY);
+        assert_int_equal(last_step_us(), end_us);
+    }
+}
+
+/* The leader's events were lost with its process. */
+TEST(a_write_that_the_client_knows_to_be_committed_takes_no_more_steps)
+{
+    begin();
+    ADD(0, 1, WRITE_SENT, 0, .from = 1);
+    ADD(1, 2, APPENDED, 1, ENTRY, .from = 1, .voters = 3);
+    ADD(2, 1, WRITE_DONE, 0, .from = 1, .to = 7);
+    int64_t end_us = last_step_us();
+    ADD(10, 1, KILLED, 0, .term = 0);
+    ADD(20, 2, LEADER, 0, .term = 2);
+    ADD(25, 2, COMMITTED, 0, ENTRY);
+    assert_int_equal(last_step_us(), end_us);
 }
 
 /* As in figure 8 of the Raft paper. */
@@ -222,6 +284,33 @@ TEST(an_entry_that_one_queen_has_dropped_can_still_be_committed)
     draw(&write, 3, 20);
     assert_string_equal(write.lanes.rows[write.count - 1].text, "q2 commits its own entry, and 7 with it");
     assert_null(write_step(&write, WRITE_COPY));
+    write_finish(&write);
+}
+
+TEST(a_write_does_not_wait_for_copies_at_a_leader_that_was_replaced_before)
+{
+    struct write_diagram write = {0};
+    begin();
+    ADD(-100, 2, LEADER, 0, .term = 2);
+    append_at_q1(0);
+    sync_at_q1(2);
+    draw(&write, 3, 20);
+    assert_string_equal(write.title, "x=1: no answer yet");
+    write_finish(&write);
+}
+
+/* An older release does not name its voters, so the lane of q4 cannot be marked as one without a vote. */
+TEST(a_later_leader_is_not_drawn_as_running_before_its_first_start)
+{
+    struct write_diagram write = {0};
+    begin();
+    append_at_q1(0);
+    ADD(100, 4, RUN, 0, .term = 0);
+    ADD(900, 4, LEADER, 0, .term = 2);
+    draw(&write, 4, 20);
+    int lane = lanes_first(scene_lane(&write.lanes, "q4"));
+    assert_int_equal(write.lanes.rows[0].lines[lane], LANES_LINE_DOWN);
+    assert_int_equal(write.lanes.rows[write.count - 1].lines[lane], LANES_LINE_LEADER);
     write_finish(&write);
 }
 

@@ -128,21 +128,36 @@ TEST(a_write_takes_the_panel_and_the_replay_keys_until_the_next_election)
     assert_shows(scene, "ELECTION of term 3");
 }
 
-/* A queen reports nothing about an entry that it has received before its restart. */
-TEST(the_picture_takes_the_commit_of_a_restarted_queen_from_its_commit_index)
+/* The leader commits the write while it stops, and the client never gets the answer. */
+TEST(a_decided_write_does_not_displace_a_later_win)
+{
+    add_of_write(scene, -3, 2, HIVE_EVENT_WRITE_SENT, 0, 1);
+    add_of_write(scene, -2, 2, HIVE_EVENT_APPENDED, 0, 1);
+    add_of_write(scene, 2, 2, HIVE_EVENT_COMMITTED, 0, 1);
+    elect(scene);
+    add_of_write(scene, 5000, 2, HIVE_EVENT_WRITE_UNKNOWN, 0, 1);
+    go_to(scene, 6000);
+    assert_shows(scene, "ELECTION of term 3");
+}
+
+/* The diagram has no steps for such a queen. */
+TEST(the_picture_takes_the_commit_of_a_queen_that_catches_up_from_its_commit_index)
 {
     write_at(scene, -5000, 1);
     add_of_write(scene, -4990, 3, HIVE_EVENT_COMMITTED, 1, 1);
-    scene->model.nodes[1]->since_ms = FIXTURE_UNIX_MS - 4000;
     go_to(scene, 0);
     press(scene, "v");
     assert_shows(scene, "REPLAY");
     go_to(scene, 60000);
     scene->model.nodes[1]->health.log_commit = 20;
     assert_shows(scene, "x=1 in the log");
-    scene->model.nodes[1]->health.log_commit = 21;
+    for (size_t i = 0; i < scene->model.queen_count; i++)
+        scene->model.nodes[i]->health.log_commit = 21;
     assert_lacks(scene, "x=1 in the log");
-    assert_shows(scene, "x=1 committed");
+    int labels = 0; /* q4 and q5 have no steps at all */
+    for (const char *at = screen_text(scene, 120, 40, false); (at = strstr(at, "x=1 committed")); at++)
+        labels++;
+    assert_int_equal(labels, 5);
 }
 
 TEST(many_writes_do_not_displace_an_election_from_the_story)
