@@ -475,6 +475,16 @@ static void conclude(struct election *election, int64_t settled_us)
     verdict->scene = last.scene;
 }
 
+/* Returns true unless the queen is a former member that the launcher's events never name. Older launchers do
+ * not report addresses, so the story cannot show whether a queen that is known only by its address ran. */
+static bool has_known_process(const struct search *search, const char *queen)
+{
+    for (const struct hive_event *event = search->story->items; event < story_end(search->story); event++)
+        if (event_is_in(event->kind, EVENTS_OF_PROCESSES) && strcmp(event->node, queen) == 0)
+            return true;
+    return scene_lane(&search->members.present, queen) != 0;
+}
+
 /* Adds the steps in no particular order, and a lane for each queen that takes part. */
 static void add_steps(struct search *search)
 {
@@ -483,7 +493,7 @@ static void add_steps(struct search *search)
     election->members = members_find(&search->members, last_request(search), &election->lanes);
     election->favourite = lane_of(election, search->outcome->node);
     election->is_won = search->outcome->kind == HIVE_EVENT_LEADER && election->favourite != LANES_NONE;
-    if (search->predecessor)
+    if (search->predecessor && has_known_process(search, search->predecessor->node))
         lane_of(election, search->predecessor->node);
     find_bounds(search);
     for (const struct hive_event *event = search->begin; event < search->end; event++)
@@ -499,6 +509,32 @@ static void add_steps(struct search *search)
             add_answer(search, event);
     add_lost_votes(search);
     add_win(search);
+}
+
+/* Returns true if the first step is known to be the moment at which the cluster lost its last leader. Any
+ * other first step depends on which events were lost with a process, and hivetop may still have events that
+ * the queens no longer have. */
+static bool begins_with_loss(const struct search *search)
+{
+    const struct election *election = search->election;
+    const struct election_step *first = election->steps;
+    /* A term whose outcome is unknown may have had a later leader. */
+    for (uint64_t term = election->term_before + 1; election->term_before && term < election->term; term++)
+        if (!story_last_before(search->story, story_end(search->story), HIVE_EVENT_NOBODY_WON, NULL, term))
+            return false;
+    if (first->kind == ELECTION_HANDOVER && first->actors) {
+        /* The stop of a former member may be missing, if only its address is known. */
+        const char *old_leader = election->lanes.names[lanes_first(first->actors)];
+        return election->removed_leader || scene_lane(&search->members.present, old_leader);
+    }
+    if (first->kind != ELECTION_FAULT || !(first->actors & election->old_leader))
+        return false;
+    /* Without the names of the voters, it is unknown whether an earlier cut had cost the leader its
+     * majority. */
+    struct lanes_scene before = {0};
+    for (const struct hive_event *event = search->story->items; event < first->event; event++)
+        scene_apply(&election->lanes, event, &before);
+    return election->members.voters || !before.cuts[lanes_first(election->old_leader)];
 }
 
 void election_find(struct election *election, const struct hive_story *story,
@@ -531,15 +567,7 @@ void election_find(struct election *election, const struct hive_story *story,
     set_scenes(&search);
     count_votes(election);
     election->begin_us = election->steps[0].time_us;
-    /* Any other first step depends on which events were lost with a process. */
-    const struct election_step *first = election->steps;
-    bool begins_with_loss = first->kind == ELECTION_FAULT && first->actors & election->old_leader;
-    if (first->kind == ELECTION_HANDOVER && first->actors) {
-        /* The stop of a former member may be missing, if only its address is known. */
-        const char *old_leader = election->lanes.names[lanes_first(first->actors)];
-        begins_with_loss = election->removed_leader || scene_lane(&search.members.present, old_leader);
-    }
-    election->has_duration = election->is_won && outcome->number && begins_with_loss;
+    election->has_duration = election->is_won && outcome->number && begins_with_loss(&search);
     if (!election->is_won)
         conclude(election, settled_us);
     members_mark_lanes(election->members, &election->lanes);

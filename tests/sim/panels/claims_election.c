@@ -271,6 +271,16 @@ static int count_rounds(raft_term term)
     return rounds;
 }
 
+/* True if no term between that of the diagram's old leader and the diagram's own had a winner. */
+static bool follows_last_leader(const struct election *election)
+{
+    int64_t won_us;
+    for (raft_term term = election->term_before + 1; election->term_before && term < election->term; term++)
+        if (truth_winner(term, &won_us))
+            return false;
+    return true;
+}
+
 /* Returns the voters that the queen had when it last asked for votes in the term until that time, or else
  * when it first did. Returns 0 if it never did. */
 static uint64_t voters_of_request(int candidate, raft_term term, int64_t time_us)
@@ -377,6 +387,8 @@ void claims_check_election(const struct election *election, bool is_of_launcher,
         int64_t won_us;
         truth_winner(election->term, &won_us);
         claims_count("the duration of an election", claim_has_duration(&claim, won_us - election->begin_us),
+                     &claim);
+        claims_count("a duration begins with the loss of the last leader", follows_last_leader(election),
                      &claim);
     }
     if (rounds)

@@ -458,6 +458,62 @@ TEST(the_removal_of_a_leader_is_the_cause_of_its_handover_even_if_it_is_stopped_
               " 2.0 ms      #   |     q2 wins and leads term 2\n");
 }
 
+static bool has_duration(int queens)
+{
+    struct election election = {0};
+    find(&election, queens);
+    bool result = election.has_duration;
+    election_finish(&election);
+    return result;
+}
+
+/* The leader of term 2 may have been lost much later than q1. */
+TEST(an_election_has_no_duration_if_a_term_before_it_may_have_had_a_leader)
+{
+    for (int is_known = 0; is_known < 2; is_known++) {
+        begin();
+        ADD(0, 1, KILLED, 0, 0);
+        if (is_known)
+            ADD(5, 2, CANDIDATE, 1, 2);
+        ADD(500, 2, CANDIDATE, 1, 3);
+        ADD(501, 3, VOTED, 2, 3);
+        ADD(502, 2, LEADER, 0, 3);
+        assert_int_equal(has_duration(3), is_known);
+    }
+}
+
+/* An older release does not name its voters, and one of the five has been removed since. */
+TEST(an_election_has_no_duration_if_an_earlier_cut_may_have_taken_the_majority_from_the_leader)
+{
+    for (int is_cut = 0; is_cut < 2; is_cut++) {
+        struct hive_event cut = {
+            .time_us = 900000, .kind = HIVE_EVENT_CUT, .node = "q1", .peer = "q2, q3, q4, q5"};
+        begin();
+        if (is_cut)
+            hive_story_add(&story, &cut);
+        ADD(0, 1, KILLED, 0, 0);
+        add_candidacy(2, 5, NULL);
+        snprintf(story.items[story.count - 1].peer, HIVE_EVENT_NODES_BYTES, "q1");
+        ADD(9, 2, LEADER, 0, 2);
+        assert_int_equal(has_duration(4), !is_cut);
+    }
+}
+
+/* An older launcher has reported the end of that queen by its name, and not by its address. */
+TEST(a_former_leader_that_is_known_only_by_its_address_is_not_drawn_as_running)
+{
+    struct election election = {0};
+    hive_story_finish(&story);
+    hive_story_add(&story, &(struct hive_event){.kind = HIVE_EVENT_LEADER, .term = 1, .node = "host:4"});
+    ADD(0, 4, TERMINATED, 0, 0);
+    add_candidacy(2, 3, NULL);
+    ADD(9, 2, LEADER, 0, 2);
+    find(&election, 3);
+    assert_true(election.is_won);
+    assert_false(scene_lane(&election.lanes, "host:4"));
+    election_finish(&election);
+}
+
 static const char *name_now(const void *context, const char *address)
 {
     (void)context;
