@@ -191,6 +191,7 @@ static void await_removal(struct world *world)
     if (is_removed) {
         run_until(world, world->now_us + 1 + network_delay_us(world)); /* the answer is on its way */
         cluster_remove(user.leaving);
+        run_until(world, world->now_us + 1); /* the truth has one state for each moment */
         user.fault_us = world->now_us;
     }
     if (is_removed || world->now_us > user.removal_end_us)
