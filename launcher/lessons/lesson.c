@@ -24,6 +24,7 @@
 #include "lessons/lesson_cluster.h"
 #include "lessons/lesson_file.h"
 #include "lessons/pager.h"
+#include "lessons/record.h"
 #include "options/words.h"
 #include "process/children.h"
 #include "process/report.h"
@@ -145,17 +146,19 @@ static enum outcome run_program(const struct run *run, const char *program, cons
 {
     struct hive_error error;
     struct words words = {0};
+    struct hive_buffer shown = {0};
     words_add(&words, spawn_path_beside(program));
     print_coloured(run, "1", "\n  $ ");
     print_coloured(run, "1", program);
     for (size_t i = 0; i < step->words.count; i++) {
         char *word = expand(run, step->words.items[i]);
-        pager_print(" %s", word);
+        words_append_quoted(&shown, word);
         words_add(&words, word);
         if (i == 0) /* all that follows the program of 'hive run' belongs to that */
             words_copy(&words, "--cluster", run->cluster->name);
     }
-    pager_print("\n");
+    pager_print(" %s\n", shown.data);
+    hive_buffer_finish(&shown);
     *status = pager_run(words.items, &error);
     words_free(words.items);
     return *status < 0 ? fail_step(run, step, error.message) : CONTINUE;
@@ -385,10 +388,27 @@ static enum hive_exit run_lesson(struct run *run)
     return outcome == FAILED ? HIVE_EXIT_FAILED : HIVE_EXIT_OK;
 }
 
-/* The texts and checks name numbers of queens, so more of them would not do. */
-static int check_size(const struct lesson *lesson, const struct lesson_cluster *cluster,
-                      struct hive_error *error)
+static bool reads_record(const struct lesson *lesson)
 {
+    for (size_t i = 0; i < lesson->count; i++) {
+        const struct lesson_step *step = &lesson->steps[i];
+        for (size_t word = 0; word < step->words.count; word++)
+            if (record_is_word(step->words.items[word]))
+                return true;
+    }
+    return false;
+}
+
+/* Checks that the lesson can run on the cluster. The texts and checks name numbers of queens, so more of them
+ * would not do. */
+static int check_cluster(const struct lesson *lesson, const struct lesson_cluster *cluster,
+                         struct hive_error *error)
+{
+    if (cluster->file.node_count && cluster->file.nodes[0].host && reads_record(lesson))
+        return hive_error_set(error, -ERANGE,
+                              "this lesson watches programs on this machine, but cluster %s runs on other "
+                              "hosts: without --cluster, it starts one that fits",
+                              cluster->name);
     int64_t queens = (int64_t)layout_count(&cluster->file, HIVE_ROLE_QUEEN),
             drones = (int64_t)layout_count(&cluster->file, HIVE_ROLE_DRONE);
     if (queens == lesson->queens && drones >= lesson->drones)
@@ -464,7 +484,7 @@ static int start_lesson(const struct lesson *lesson, const struct options *optio
     if (!result)
         result = lesson_cluster_open(&cluster, options->cluster ? options->cluster : temporary.name, &error);
     if (!result)
-        result = check_size(lesson, &cluster, &error);
+        result = check_cluster(lesson, &cluster, &error);
     if (result) {
         status = fail_to_start(result, &error);
         if (options->has_top && !options->is_auto && isatty(STDIN_FILENO)) {
@@ -510,7 +530,7 @@ static int start_in_tmux(const struct lesson *lesson, const struct options *opti
     struct lesson_cluster cluster = {0};
     int result = options->cluster ? lesson_cluster_open(&cluster, options->cluster, &error) : 0;
     if (!result && options->cluster)
-        result = check_size(lesson, &cluster, &error);
+        result = check_cluster(lesson, &cluster, &error);
     lesson_cluster_close(&cluster);
     return result ? fail_to_start(result, &error) : tmux_run_again(argc, argv);
 }

@@ -19,6 +19,7 @@
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "hive/process.h"
+#include "lessons/record.h"
 #include "systems/system.h"
 
 #define POLL_MS       400  /* healthy nodes answer within a few milliseconds */
@@ -60,12 +61,19 @@ int lesson_cluster_open(struct lesson_cluster *cluster, const char *name, struct
     *cluster = (struct lesson_cluster){.opened_us = hive_clock_monotonic_us()};
     snprintf(cluster->name, sizeof cluster->name, "%s", name);
     int result = load(cluster, error);
-    return result ? result : hive_cluster_file_trust(&cluster->file, error);
+    if (result)
+        return result;
+    cluster->record = record_path(&cluster->file);
+    lesson_cluster_set(cluster, RECORD_VARIABLE, cluster->record);
+    return hive_cluster_file_trust(&cluster->file, error);
 }
 
 void lesson_cluster_close(struct lesson_cluster *cluster)
 {
     discard(cluster);
+    if (cluster->record)
+        unlink(cluster->record);
+    free(cluster->record);
     for (size_t i = 0; i < cluster->variable_count; i++) {
         free(cluster->variables[i].name);
         free(cluster->variables[i].value);
@@ -331,6 +339,26 @@ static void append_event(const struct lesson_cluster *cluster, const struct hive
     hive_http_response_finish(&reply);
 }
 
+/* Appends the drones to which the queen, as the leader, has assigned the instances of the service. */
+static void append_assigned(const struct lesson_cluster *cluster, const struct hive_cluster_file_node *node,
+                            const char *service, struct hive_buffer *value)
+{
+    struct hive_http_response reply = {0};
+    struct hive_http_request request = {.method = "GET", .timeout_ms = CALL_MS};
+    cJSON *list = NULL;
+    const cJSON *task;
+    if (call_at(cluster, node, request, "/tasks?forward=0&unfinished=1&name=", service, "", &reply) == 200)
+        list = hive_json_parse_object(reply.body.data, reply.body.size, NULL);
+    cJSON_ArrayForEach(task, cJSON_GetObjectItemCaseSensitive(list, "tasks")) {
+        const char *drone = cJSON_GetStringValue(cJSON_GetObjectItemCaseSensitive(task, "drone"));
+        if (drone)
+            hive_buffer_format(value, "%s%s", value->size ? " " : "",
+                               hive_cluster_file_name_of(&cluster->file, drone));
+    }
+    cJSON_Delete(list);
+    hive_http_response_finish(&reply);
+}
+
 /* Appends the value of NODE.FIELD. False: there is no such node. */
 static bool append_of_node(struct lesson_cluster *cluster, const char *word, struct hive_buffer *value)
 {
@@ -353,6 +381,8 @@ static bool append_of_node(struct lesson_cluster *cluster, const char *word, str
             append_from_node(cluster, node, field + 3, "?consistency=stale", value);
         else if (strncmp(field, "read.", 5) == 0)
             append_from_node(cluster, node, field + 5, "?forward=0", value);
+        else if (strncmp(field, "assigned.", 9) == 0)
+            append_assigned(cluster, node, field + 9, value);
         else
             append_field(cluster, cluster->healths[i], field, value);
         return true;
@@ -387,6 +417,8 @@ void lesson_cluster_value(struct lesson_cluster *cluster, const char *word, stru
         append_common(cluster, word + 4, value);
     } else if (strncmp(word, "kv.", 3) == 0) {
         append_from_cluster(cluster, word + 3, value);
+    } else if (record_is_word(word)) {
+        record_append_value(&cluster->file, word, value);
     } else if (!append_of_node(cluster, word, value)) {
         hive_buffer_append_text(value, word);
     }
@@ -451,8 +483,9 @@ bool lesson_cluster_check(struct lesson_cluster *cluster, const struct lesson_st
     } else {
         lesson_cluster_value(cluster, words->items[2], &right);
         holds = compare(left.data, step->comparison, right.data);
-        bool is_about_leader =
-            strcmp(words->items[0], "leader") == 0 || strncmp(words->items[0], "all.", 4) == 0;
+        bool is_about_leader = strcmp(words->items[0], "leader") == 0 ||
+                               strncmp(words->items[0], "all.", 4) == 0 ||
+                               strncmp(words->items[0], "leader.assigned.", 16) == 0;
         if (step->comparison == LESSON_IS_NOT && !left.size && is_about_leader)
             holds = false; /* "leader is-not q1" requires another leader */
 

@@ -27,6 +27,7 @@ struct lesson_cluster {
     char leader[HIVE_NAME_BYTES];      /* or empty */
     struct lesson_variable *variables; /* owned */
     size_t variable_count;
+    char *record; /* the path of the file in lessons/record.h, which is removed at the end; owned */
     /* Monotonic. Earlier events of the queens do not count. */
     int64_t opened_us;
 };

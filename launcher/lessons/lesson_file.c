@@ -18,6 +18,7 @@
 #include "hive/limits.h"
 #include "hive/memory.h"
 #include "hive/options.h"
+#include "lessons/record.h"
 #include "options/words.h"
 #include "process/children.h"
 
@@ -255,9 +256,11 @@ static int check_questions(const struct lesson *lesson, struct hive_error *error
     return 0;
 }
 
-/* True if a step before `end` sets the variable. */
+/* True if the variable is set from the start, or by a step before `end`. */
 static bool is_set_before(const struct lesson *lesson, size_t end, const char *name, size_t bytes)
 {
+    if (bytes == strlen(RECORD_VARIABLE) && memcmp(name, RECORD_VARIABLE, bytes) == 0)
+        return true;
     for (size_t i = 0; i < end; i++) {
         const struct lesson_step *step = &lesson->steps[i];
         const char *set = step->word == LESSON_LET    ? step->words.items[0]
@@ -297,7 +300,7 @@ static const char *health_field(const char *word)
         return dot + 1;
     if (!dot || strcmp(dot, ".up") == 0 || strncmp(dot, ".kv.", 4) == 0 || strncmp(dot, ".read.", 6) == 0)
         return NULL;
-    if (strcmp(dot, ".refused") == 0 || strcmp(dot, ".dropped") == 0)
+    if (strcmp(dot, ".refused") == 0 || strcmp(dot, ".dropped") == 0 || strncmp(dot, ".assigned.", 10) == 0)
         return NULL;
     bool is_name =
         strchr("qd", word[0]) && dot > word + 1 && word + 1 + strspn(word + 1, "0123456789") == dot;

@@ -32,14 +32,14 @@ def lesson(state, tmp_path):
 
 
 def test_the_list_has_them_all(state):
-    assert len(LESSONS) == 13
+    assert len(LESSONS) == 14
     listed = json.loads(state.order("lesson", "--json"))
     assert sorted(lesson["name"] for lesson in listed) == LESSONS and listed[0]["name"] == "first-election"
     text = state.order("lesson")
     assert all(lesson["about"] and lesson["title"] in text for lesson in listed) and "starts one" in text
 
 
-@pytest.mark.parametrize("name", LESSONS)
+@pytest.mark.parametrize("name", [name for name in LESSONS if name != "scheduler"])
 def test_a_shipped_lesson_passes(state, lesson, name):
     """With long timeouts, because checks are about leaders, and the machine may be busy."""
     with open(os.path.join(SHIPPED, f"{name}.lesson"), encoding="utf-8") as file:
@@ -56,6 +56,42 @@ def test_a_shipped_lesson_passes(state, lesson, name):
     if name == "vote-refused":
         assert re.search(r"refuses q\d: outdated log", said)
     assert "$" not in re.sub(r"  \$ (launcher|hive) ", "", said) and "{" not in said, "no variables or JSON for students"
+
+
+@pytest.mark.slow
+def test_the_lesson_on_the_scheduler_passes_and_leaves_no_program(state):
+    state.cluster(3, 3, "--election-timeout", f"{450 * SLOWNESS}-{900 * SLOWNESS}ms")
+    lesson = state.start("lesson", "scheduler", "--auto", "--cluster", "hive-a")
+    assert lesson.process.wait(12 * PATIENCE_S) == 0, lesson.text
+    lesson.await_end()
+    assert "-- sh -c 'while " in lesson.text, "the command is shown as a shell would need it"
+    both = re.search(r"still writes \(record.programs: (d\d):(\d+) (d\d):(\d+),", " ".join(lesson.text.split()))
+    assert both[1] != both[3] and both[2] != both[4]
+    await_(lambda: not is_alive(int(both[2])) and not is_alive(int(both[4])), "both copies have ended")
+    assert not os.path.exists(state.path("hive-a", "lesson-record"))
+
+
+def test_the_record_shows_processes_and_not_what_the_queens_believe(state, tmp_path):
+    """The test kills the process behind the back of the paused drone, and its old lines stay in the file."""
+    steps = """hive run --name t --replicas 1 --env R=$record -- sh -c 'while sleep 0.1; do echo $$$$ "$$PWD"; done >> "$$R"'
+await record.programs has d1: within 30s
+await leader.assigned.t is d1
+do pause d1
+pause
+await record.count is 0
+claim record.drones is ""
+claim leader.assigned.t is d1
+never leader.assigned.other is-not d1 within 100ms
+"""
+    (tmp_path / "mine.lesson").write_text(f"title T\nqueens 1\ndrones 1\n{steps}", encoding="utf-8")
+    state.cluster(1, 1, "--queen-args=--drone-lost 10m")
+    lesson = state.start("lesson", tmp_path / "mine.lesson", "--cluster", "hive-a")
+    pid = int(lesson.await_text(r"(?s)d1:(\d+).*d1 is paused")[1])
+    assert os.readlink(f"/proc/{pid}/cwd").startswith(os.path.realpath(state.node("d1")["data_directory"]))
+    os.kill(pid, signal.SIGKILL)
+    lesson.process.stdin.write(b"\n")
+    lesson.process.stdin.close()
+    assert lesson.await_end() == 0 and "all 6 checks passed" in lesson.text, lesson.text
 
 
 @pytest.mark.slow
