@@ -73,7 +73,8 @@ static const struct hive_command verbs[] = {
          "is the history linearizable, are all acknowledged writes there, are the logs equal? "
          "Ctrl-C ends the run early; the checks still run.\n\nExit status 0: all checks passed. "
          "7: one failed. 1: a queen crashed, or the cluster did not recover. 8: the checks "
-         "could not decide, for example because no fault was injected. 130: none failed after Ctrl-C.",
+         "could not decide, for example because no fault was injected, or no write was acknowledged "
+         "after the first one. 130: none failed after Ctrl-C.",
      .options = chaos_options,
      .examples =
          "launcher chaos --for 60s --every 3s\n    Inject faults for one minute\nlauncher chaos --kinds "

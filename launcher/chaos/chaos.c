@@ -56,7 +56,8 @@ const struct hive_option chaos_options[] = {
      .help =
          "Seed of the fault schedule: the same seed repeats the same faults. Default: random; it is printed"},
     {"harsh", 0, HIVE_OPTION_FLAG, AT(choice.is_harsh),
-     .help = "Also take down a majority of the queens, so that the cluster is unavailable for a while"},
+     .help = "Begin by taking down a majority of the queens, for 6 s or a third of the run, and let later "
+             "faults do that, too"},
     {"stale-reads", 0, HIVE_OPTION_FLAG, AT(has_stale_reads),
      .help =
          "Read what any node has (in etcd: serializable reads). The check of the history should then fail"},
@@ -103,6 +104,12 @@ static void report_progress(void *context, const char *text)
             (double)(hive_clock_monotonic_ms() - chaos->began_ms) / 1000, TEXT_COLUMNS + extra_bytes, text,
             chaos_clients_acknowledged(chaos->clients), leader < 0 ? "-" : chaos->schedule.names[leader]);
     fflush(chaos->out);
+}
+
+static void probe_old_leader(void *context, const char *address, const struct hive_strings *others)
+{
+    const struct chaos *chaos = context;
+    chaos_clients_probe(chaos->clients, address, others);
 }
 
 /* ---- preparation: each function returns 0, or an exit status after printing the reason ---- */
@@ -209,8 +216,12 @@ static void sleep_until(struct chaos *chaos, int64_t until_ms)
 
 static void inject_faults(struct chaos *chaos, struct chaos_report *report)
 {
-    struct injector *injector =
-        chaos_schedule_injector(&chaos->schedule, chaos->observer, chaos->began_ms, report_progress, chaos);
+    const struct injector_config config = {.observer = chaos->observer,
+                                           .began_ms = chaos->began_ms,
+                                           .report = report_progress,
+                                           .on_leader_isolated = probe_old_leader,
+                                           .context = chaos};
+    struct injector *injector = chaos_schedule_injector(&chaos->schedule, config);
     for (size_t i = 0; i < chaos->schedule.plan.count; i++) {
         sleep_until(chaos, chaos->began_ms + chaos->schedule.plan.faults[i].at_ms);
         if (interrupted_by || !hive_cluster_file_is_running(&chaos->cluster_file))
@@ -218,8 +229,12 @@ static void inject_faults(struct chaos *chaos, struct chaos_report *report)
         report->skipped += !injector_start(injector, &chaos->schedule.plan.faults[i]);
     }
     sleep_until(chaos, chaos->began_ms + chaos->schedule.settings.for_ms);
-    report->was_unavailable = !chaos_clients_acknowledged(chaos->clients);
+    report->faults_until_us = chaos_clients_time_us(chaos->clients, hive_clock_monotonic_us());
     injector_stop(injector);
+    report->faults_from_us = report->faults_until_us;
+    if (injector_first_effect_us(injector))
+        report->faults_from_us = chaos_clients_time_us(chaos->clients, injector_first_effect_us(injector));
+    report->majority_losses = injector_majority_losses(injector);
     for (int kind = 0; kind < CHAOS_KINDS; kind++)
         report->faults[kind] = injector_count(injector, (enum chaos_kind)kind);
     report->skipped += injector_failed(injector);
@@ -291,6 +306,7 @@ static int run(struct chaos *chaos)
                                   .plan = &chaos->schedule.plan,
                                   .names = chaos->schedule.names,
                                   .is_foreign = !hive_system_has(chaos->sys, SYSTEM_TASKS),
+                                  .is_harsh = chaos->schedule.settings.is_harsh,
                                   .down = chaos->schedule.settings.down};
     struct hive_buffer trouble = {0};
     const struct sigaction action = {.sa_handler = on_interrupt, .sa_flags = (int)SA_RESETHAND};

@@ -20,6 +20,14 @@ struct chaos_clients *chaos_clients_start(const struct hive_system *sys, const s
 /* Writes that were acknowledged so far. */
 size_t chaos_clients_acknowledged(struct chaos_clients *clients);
 
+/* Has one more client change a key at the addresses `others`, and then read it at `address`, where the leader
+ * is being isolated. Returns at once. */
+void chaos_clients_probe(struct chaos_clients *clients, const char *address,
+                         const struct hive_strings *others);
+
+/* Converts a time of the monotonic clock to the clock of the history. */
+int64_t chaos_clients_time_us(const struct chaos_clients *clients, int64_t monotonic_us);
+
 /* Waits for the requests under way; there are no new ones. The functions below may be called after this. */
 void chaos_clients_stop(struct chaos_clients *clients);
 

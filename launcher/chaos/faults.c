@@ -34,8 +34,11 @@ struct injector {
     pthread_mutex_t cuts_lock;          /* held while links are cut or healed */
     int cuts[HIVE_QUEENS][HIVE_QUEENS]; /* the faults that cut each direction */
     pthread_mutex_t lock;               /* for the rest */
-    pthread_cond_t has_run;             /* a thread has ended */
+    pthread_cond_t has_run;             /* a fault has taken effect, or a thread has ended */
     size_t running;                     /* threads */
+    size_t pending;                     /* lasting faults that are being injected */
+    int64_t first_effect_us;
+    struct majority majority;
     uint64_t away;
     bool is_one_wiped;
     int by_kind[CHAOS_KINDS], failed;
@@ -46,6 +49,7 @@ struct injector *injector_create(const struct injector_config *config)
     struct injector *injector = hive_calloc(1, sizeof *injector);
     injector->config = *config;
     injector->away = config->down;
+    majority_init(&injector->majority, config->queens, config->down, config->began_ms);
     pthread_mutex_init(&injector->cuts_lock, NULL);
     pthread_mutex_init(&injector->lock, NULL);
     pthread_cond_init(&injector->has_run, NULL);
@@ -93,11 +97,10 @@ static bool send_for_link(const struct injector *injector, struct control_reques
     return control_send(injector->config.cluster_file, request, NULL, error) == HIVE_EXIT_OK;
 }
 
-/* Whether the cut stops messages in this direction. */
+/* Whether the fault is a cut that stops messages in this direction. */
 static bool is_cut_by(const struct chaos_fault *fault, size_t from, size_t to)
 {
-    bool is_from = fault->victims >> from & 1, is_to = fault->victims >> to & 1;
-    return is_from != is_to && (fault->way == CHAOS_BOTH_WAYS || is_to == (fault->way == CHAOS_INWARD));
+    return fault->kind == CHAOS_CUT && chaos_fault_blocks(fault, from, to);
 }
 
 /* Adds `change` to the number of cuts on each link of this one. */
@@ -106,22 +109,37 @@ static void count_cut(struct injector *injector, const struct chaos_fault *fault
     pthread_mutex_lock(&injector->cuts_lock);
     for (size_t from = 0; from < injector->config.queens; from++)
         for (size_t to = 0; to < injector->config.queens; to++)
-            injector->cuts[from][to] += fault->kind == CHAOS_CUT && is_cut_by(fault, from, to) ? change : 0;
+            injector->cuts[from][to] += is_cut_by(fault, from, to) ? change : 0;
     pthread_mutex_unlock(&injector->cuts_lock);
 }
 
-/* Cuts the links between the victims and the others, or heals those that no other cut has. */
-static bool cut(struct injector *injector, const struct chaos_fault *fault, enum control_verb verb,
-                struct hive_error *error)
+/* Cuts all links of the fault with one request, so that all queens lose contact at about the same time. */
+static bool cut(struct injector *injector, const struct chaos_fault *fault, struct hive_error *error)
+{
+    const struct injector_config *config = &injector->config;
+    struct control_request request = {.verb = CONTROL_LINK, .change = {.kind = LINK_CUT}};
+    struct hive_buffer from = {0}, to = {0};
+    request.is_one_way = fault->way == CHAOS_OUTWARD || fault->way == CHAOS_INWARD;
+    chaos_cut_sides(fault, config->names, config->queens, &from, &to);
+    pthread_mutex_lock(&injector->cuts_lock);
+    bool is_done = send_for_link(injector, &request, from.data, to.data, error);
+    pthread_mutex_unlock(&injector->cuts_lock);
+    hive_buffer_finish(&from);
+    hive_buffer_finish(&to);
+    return is_done;
+}
+
+/* Heals the links of the fault that no other cut has. */
+static bool heal(struct injector *injector, const struct chaos_fault *fault, struct hive_error *error)
 {
     char(*names)[HIVE_NAME_BYTES] = injector->config.names;
-    struct control_request request = {.verb = verb, .change = {.kind = LINK_CUT}};
-    bool is_done = true, is_healing = verb == CONTROL_HEAL;
+    struct control_request request = {.verb = CONTROL_HEAL, .change = {.kind = LINK_CUT}};
+    bool is_done = true;
     pthread_mutex_lock(&injector->cuts_lock);
     for (size_t victim = 0; victim < injector->config.queens; victim++) {
         for (size_t other = 0; other < injector->config.queens && fault->victims >> victim & 1; other++) {
-            bool out = is_cut_by(fault, victim, other) && !(is_healing && injector->cuts[victim][other]),
-                 in = is_cut_by(fault, other, victim) && !(is_healing && injector->cuts[other][victim]);
+            bool out = is_cut_by(fault, victim, other) && !injector->cuts[victim][other],
+                 in = is_cut_by(fault, other, victim) && !injector->cuts[other][victim];
             request.is_one_way = out != in;
             if (out || in)
                 is_done &= send_for_link(injector, &request, names[out ? victim : other],
@@ -174,7 +192,7 @@ static bool inject(struct injector *injector, const struct chaos_fault *fault, s
     case CHAOS_WIPE:
         return send_to_victims(injector, fault, CONTROL_WIPE, error);
     case CHAOS_CUT:
-        return cut(injector, fault, CONTROL_LINK, error);
+        return cut(injector, fault, error);
     case CHAOS_DELAY:
         return change_all_links(injector,
                                 (struct link_change){.kind = LINK_DELAY,
@@ -221,7 +239,7 @@ static bool undo(struct injector *injector, const struct chaos_fault *fault, str
     case CHAOS_WIPE:
         return await_votes(injector, fault, error);
     case CHAOS_CUT:
-        return cut(injector, fault, CONTROL_HEAL, error);
+        return heal(injector, fault, error);
     case CHAOS_DELAY:
         return change_all_links(injector, (struct link_change){.kind = LINK_DELAY}, error);
     case CHAOS_LOSE:
@@ -230,6 +248,43 @@ static bool undo(struct injector *injector, const struct chaos_fault *fault, str
         break;
     }
     return true;
+}
+
+/* Injects the fault, and records from when on it is in effect. */
+static bool begin(struct injector *injector, const struct chaos_fault *fault, struct hive_error *error)
+{
+    int64_t effect_us = hive_clock_monotonic_us();
+    bool is_injected = inject(injector, fault, error), lasts = chaos_fault_lasts(fault);
+    pthread_mutex_lock(&injector->lock);
+    if (lasts)
+        effect_us = hive_clock_monotonic_us();
+    if (is_injected && lasts)
+        majority_add_fault(&injector->majority, fault, effect_us / 1000);
+    if (is_injected && (!injector->first_effect_us || effect_us < injector->first_effect_us))
+        injector->first_effect_us = effect_us;
+    injector->pending -= lasts;
+    pthread_cond_signal(&injector->has_run);
+    pthread_mutex_unlock(&injector->lock);
+    return is_injected;
+}
+
+/* Reports it if the fault cuts off or pauses `leader`, which is -1 if there is none. */
+static void report_isolation(struct injector *injector, const struct chaos_fault *fault, int leader)
+{
+    const struct injector_config *config = &injector->config;
+    const struct hive_cluster_file_node *queens = config->cluster_file->nodes;
+    bool keeps_process = fault->kind == CHAOS_CUT || fault->kind == CHAOS_PAUSE;
+    if (!config->on_leader_isolated || !keeps_process || leader < 0 || !(fault->victims >> leader & 1))
+        return;
+    const char *addresses[HIVE_QUEENS];
+    struct hive_strings others = {.items = addresses};
+    pthread_mutex_lock(&injector->lock);
+    for (size_t i = 0; i < config->queens; i++)
+        if (!(injector->away >> i & 1))
+            addresses[others.count++] = queens[i].address;
+    pthread_mutex_unlock(&injector->lock);
+    if (others.count > config->queens / 2) /* or they elect no successor */
+        config->on_leader_isolated(config->context, queens[leader].address, &others);
 }
 
 static void *run(void *context)
@@ -241,14 +296,23 @@ static void *run(void *context)
     int64_t until_ms = injector->config.began_ms + fault->until_ms;
     struct hive_error error = {0};
     report(injector, "", fault, NULL);
+    int leader = observer_leader(injector->config.observer);
     observer_lose(injector->config.observer, lost);
     count_cut(injector, fault, 1);
-    bool is_injected = inject(injector, fault, &error);
+    /* On a busy machine, the election can be over before the launcher has confirmed the fault. */
+    report_isolation(injector, fault, leader);
+    bool is_injected = begin(injector, fault, &error);
     if (!is_injected)
         report(injector, "failed: ", fault, error.message);
+    if (fault->takes_majority) /* it lasts its whole time, however long the injection has taken */
+        until_ms = hive_clock_monotonic_ms() + fault->until_ms - fault->at_ms;
     while (!atomic_load(&injector->is_stopping) && hive_clock_monotonic_ms() < until_ms &&
-           fault->kind != CHAOS_WIPE)
+           chaos_fault_lasts(fault))
         poll(NULL, 0, POLL_MS);
+    pthread_mutex_lock(&injector->lock);
+    if (is_injected && chaos_fault_lasts(fault))
+        majority_remove_fault(&injector->majority, fault, hive_clock_monotonic_ms());
+    pthread_mutex_unlock(&injector->lock);
     count_cut(injector, fault, -1);
     /* This can fail, for example because another program has taken the port of a queen that is down. */
     bool is_undone = undo(injector, fault, &error);
@@ -300,6 +364,7 @@ bool injector_start(struct injector *injector, const struct chaos_fault *fault)
         injector->away |= started.victims;
     injector->is_one_wiped |= can_start && fault->kind == CHAOS_WIPE;
     injector->running += can_start;
+    injector->pending += can_start && chaos_fault_lasts(fault);
     pthread_mutex_unlock(&injector->lock);
     if (!can_start)
         return false;
@@ -310,6 +375,27 @@ bool injector_start(struct injector *injector, const struct chaos_fault *fault)
         abort();            /* out of memory */
     pthread_detach(thread); /* or its stack would be kept until the end of the run */
     return true;
+}
+
+void injector_await_effect(struct injector *injector)
+{
+    pthread_mutex_lock(&injector->lock);
+    while (injector->pending > 0)
+        pthread_cond_wait(&injector->has_run, &injector->lock);
+    pthread_mutex_unlock(&injector->lock);
+}
+
+int64_t injector_first_effect_us(const struct injector *injector)
+{
+    return injector->first_effect_us;
+}
+
+struct majority_losses injector_majority_losses(struct injector *injector)
+{
+    pthread_mutex_lock(&injector->lock);
+    struct majority_losses losses = majority_losses_until(&injector->majority, hive_clock_monotonic_ms());
+    pthread_mutex_unlock(&injector->lock);
+    return losses;
 }
 
 void injector_stop(struct injector *injector)

@@ -6,6 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "chaos/majority.h"
 #include "chaos/observer.h"
 #include "chaos/plan.h"
 #include "hive/api.h"
@@ -25,6 +26,9 @@ struct injector_config {
     int64_t began_ms;
     /* Reports what happens; any thread, but one at a time. */
     void (*report)(void *context, const char *text);
+    /* If it is not NULL: called just before the leader at `address` is cut off or paused, after which it
+     * may not know that the `others` have replaced it. Any thread. */
+    void (*on_leader_isolated)(void *context, const char *address, const struct hive_strings *others);
     void *context;
 };
 
@@ -35,6 +39,17 @@ struct injector *injector_create(const struct injector_config *config);
 /* Injects the fault, on a thread of its own. False: not possible now, because too many queens are away, or
  * there is no leader. */
 bool injector_start(struct injector *injector, const struct chaos_fault *fault);
+
+/* Waits until the faults that were started are in effect, or have failed. Of a fault that does not last, it
+ * awaits only the beginning. */
+void injector_await_effect(struct injector *injector);
+
+/* Returns the monotonic time at which the first fault took effect, or 0 if none has. Call it after
+ * injector_stop. */
+int64_t injector_first_effect_us(const struct injector *injector);
+
+/* Returns the times for which the faults have left no majority so far. */
+struct majority_losses injector_majority_losses(struct injector *injector);
 
 /* Removes all faults, and waits until that is done. */
 void injector_stop(struct injector *injector);

@@ -1,5 +1,8 @@
 /* The plan depends only on the settings, and not on what happens, so that a seed repeats it. faults.c checks
- * each fault again at its time. */
+ * each fault again at its time.
+ *
+ * Users keep seeds in their scripts, so the faults that draw_faults gives a seed must stay the same in every
+ * release. A further fault, such as the loss of the majority, is drawn after them. */
 #include "chaos/plan.h"
 
 #include <errno.h>
@@ -22,6 +25,12 @@
 #define WIPE_MS       5000 /* roughly what a queen needs to receive the state and become a voter again */
 #define DRAWS         16   /* attempts to find a possible fault */
 #define LEADER_CHANCE 40   /* percent of the faults for one queen that are for the leader */
+
+#define MAJORITY_LOSS_MS 6000 /* longer than the queens' default timeout for a request */
+#define MAJORITY_KINDS   (1U << CHAOS_KILL | 1U << CHAOS_PAUSE | 1U << CHAOS_STOP | 1U << CHAOS_CUT)
+
+#define FAULTS_PER_LEADER_CUT 6
+#define LEADER_CUTS           3 /* enough for any length; the short time for a stale read can be missed */
 
 const char *const chaos_kind_names[CHAOS_KINDS] = {
     [CHAOS_KILL] = "kill", [CHAOS_PAUSE] = "pause", [CHAOS_STOP] = "stop", [CHAOS_WIPE] = "wipe",
@@ -69,6 +78,29 @@ size_t chaos_fault_cost(const struct chaos_fault *fault)
     if (!is_outage(fault->kind))
         return 0;
     return fault->is_leader ? 1 : count_bits(fault->victims);
+}
+
+bool chaos_fault_blocks(const struct chaos_fault *fault, size_t from, size_t to)
+{
+    bool is_from = fault->victims >> from & 1, is_to = fault->victims >> to & 1;
+    if (fault->kind != CHAOS_CUT)
+        return is_outage(fault->kind) && (is_from || is_to);
+    switch (fault->way) {
+    case CHAOS_BOTH_WAYS:
+        return is_from != is_to;
+    case CHAOS_OUTWARD:
+        return is_from && !is_to;
+    case CHAOS_INWARD:
+        return !is_from && is_to;
+    case CHAOS_ALL_WAYS:
+        return from != to && (is_from || is_to);
+    }
+    return false;
+}
+
+bool chaos_fault_lasts(const struct chaos_fault *fault)
+{
+    return fault->kind != CHAOS_WIPE && fault->kind != CHAOS_TRANSFER;
 }
 
 /* The majority stays up at every moment of the fault. It is not known which queen will be leader, so each
@@ -150,11 +182,11 @@ static void draw_details(struct drawing *drawing, struct chaos_fault *fault)
         fault->until_ms = drawing->settings->for_ms;
 }
 
-static enum chaos_kind draw_kind(struct drawing *drawing)
+static enum chaos_kind draw_kind(struct drawing *drawing, unsigned kinds)
 {
-    int64_t number = draw(drawing, 0, __builtin_popcount(drawing->settings->kinds) - 1);
+    int64_t number = draw(drawing, 0, __builtin_popcount(kinds) - 1);
     for (int kind = 0; kind < CHAOS_KINDS; kind++)
-        if (drawing->settings->kinds & 1U << kind && number-- == 0)
+        if (kinds & 1U << kind && number-- == 0)
             return (enum chaos_kind)kind;
     return CHAOS_TRANSFER;
 }
@@ -170,24 +202,96 @@ static bool is_duplicate(const struct chaos_plan *plan, const struct chaos_fault
     return false;
 }
 
-void chaos_plan_make(struct chaos_plan *plan, const struct chaos_settings *settings)
+/* Draws a fault for each period of `every_ms` but the first. */
+static void draw_faults(struct drawing *drawing)
 {
-    struct drawing drawing = {.settings = settings, .plan = plan, .random = hive_mix(settings->seed + 1)};
-    size_t capacity = (size_t)(settings->for_ms / settings->every_ms) + 1;
-    *plan = (struct chaos_plan){.faults = hive_calloc(capacity, sizeof *plan->faults)};
-    for (int64_t slot_ms = settings->every_ms; slot_ms < settings->for_ms && plan->count < capacity;
-         slot_ms += settings->every_ms) {
-        int64_t at_ms = slot_ms + draw(&drawing, -settings->every_ms / 3, settings->every_ms / 3);
+    const struct chaos_settings *settings = drawing->settings;
+    struct chaos_plan *plan = drawing->plan;
+    for (int64_t slot_ms = settings->every_ms; slot_ms < settings->for_ms; slot_ms += settings->every_ms) {
+        int64_t at_ms = slot_ms + draw(drawing, -settings->every_ms / 3, settings->every_ms / 3);
         for (int i = 0; i < DRAWS && settings->kinds; i++) {
-            struct chaos_fault fault = {.at_ms = at_ms, .kind = draw_kind(&drawing)};
-            draw_details(&drawing, &fault);
-            if (fault.at_ms >= settings->for_ms || !is_possible(&drawing, &fault) ||
+            struct chaos_fault fault = {.at_ms = at_ms, .kind = draw_kind(drawing, settings->kinds)};
+            draw_details(drawing, &fault);
+            if (fault.at_ms >= settings->for_ms || !is_possible(drawing, &fault) ||
                 is_duplicate(plan, &fault))
                 continue;
             plan->faults[plan->count++] = fault;
             break;
         }
     }
+}
+
+/* Moves all faults by the same time, so that the first one begins at `at_ms`. */
+static void move_faults(struct chaos_plan *plan, int64_t at_ms)
+{
+    int64_t by_ms = plan->count ? at_ms - plan->faults[0].at_ms : 0;
+    for (size_t i = 0; i < plan->count; i++) {
+        plan->faults[i].at_ms += by_ms;
+        plan->faults[i].until_ms += by_ms;
+    }
+}
+
+/* Draws just enough running queens that the others are no majority. A queen can have only one fault at a
+ * time, so those that the plan names before `until_ms` are taken last. */
+static uint64_t draw_majority(struct drawing *drawing, int64_t until_ms)
+{
+    const struct chaos_settings *settings = drawing->settings;
+    const struct chaos_plan *plan = drawing->plan;
+    uint64_t away = settings->down, named = 0;
+    for (size_t i = 0; i < plan->count && plan->faults[i].at_ms < until_ms; i++)
+        named |= plan->faults[i].victims;
+    while (settings->queens - count_bits(away) > settings->queens / 2) {
+        uint64_t victim = draw_victims(drawing, 1);
+        bool are_others_left = count_bits(away | named) < settings->queens;
+        if (!(victim & named) || !are_others_left)
+            away |= victim;
+    }
+    return away & ~settings->down;
+}
+
+/* Puts a fault that takes the majority away before all others, where nothing can prevent it. It takes at
+ * most a third of the run, since a run without acknowledged writes decides nothing. */
+static void add_majority_loss(struct drawing *drawing)
+{
+    const struct chaos_settings *settings = drawing->settings;
+    struct chaos_plan *plan = drawing->plan;
+    int64_t third_ms = settings->for_ms / 3, lead_ms = settings->every_ms / 3;
+    struct chaos_fault loss = {.kind = draw_kind(drawing, settings->kinds & MAJORITY_KINDS),
+                               .takes_majority = true};
+    if (loss.kind == CHAOS_CUT)
+        loss.way = CHAOS_ALL_WAYS; /* or the victims would be a majority themselves */
+    if (!settings->starts_at_once)
+        loss.at_ms = lead_ms < third_ms ? lead_ms : third_ms;
+    loss.until_ms = loss.at_ms + (MAJORITY_LOSS_MS < third_ms ? MAJORITY_LOSS_MS : third_ms);
+    if (settings->starts_at_once) /* the user's command waits for the majority, and so do its faults */
+        move_faults(plan, loss.until_ms + settings->every_ms);
+    loss.victims = draw_majority(drawing, loss.until_ms);
+    memmove(plan->faults + 1, plan->faults, plan->count * sizeof *plan->faults);
+    plan->faults[0] = loss;
+    plan->count++;
+}
+
+void chaos_plan_make(struct chaos_plan *plan, const struct chaos_settings *settings)
+{
+    struct drawing drawing = {.settings = settings, .plan = plan, .random = hive_mix(settings->seed + 1)};
+    size_t capacity = (size_t)(settings->for_ms / settings->every_ms) + 1;
+    *plan = (struct chaos_plan){.faults = hive_calloc(capacity, sizeof *plan->faults)};
+    draw_faults(&drawing);
+    bool has_majority = settings->queens - count_bits(settings->down) > settings->queens / 2;
+    if (settings->is_harsh && has_majority && settings->kinds & MAJORITY_KINDS)
+        add_majority_loss(&drawing);
+    else if (settings->starts_at_once)
+        move_faults(plan, 0);
+}
+
+bool chaos_plan_tests_reads(const struct chaos_plan *plan, const struct chaos_settings *settings)
+{
+    size_t cuts = 0;
+    if (!(settings->kinds & 1U << CHAOS_CUT))
+        return true;
+    for (size_t i = 0; i < plan->count; i++)
+        cuts += plan->faults[i].kind == CHAOS_CUT && plan->faults[i].is_leader;
+    return cuts >= LEADER_CUTS || cuts >= plan->count / FAULTS_PER_LEADER_CUT;
 }
 
 void chaos_plan_finish(struct chaos_plan *plan)
@@ -218,18 +322,33 @@ static void append_names(uint64_t chosen, char (*names)[HIVE_NAME_BYTES], size_t
 {
     for (size_t i = 0, count = 0; i < queens; i++)
         if (chosen >> i & 1)
-            hive_buffer_format(text, "%c%s", count++ ? ',' : ' ', names[i]);
+            hive_buffer_format(text, "%s%s", count++ ? "," : "", names[i]);
+}
+
+void chaos_cut_sides(const struct chaos_fault *fault, char (*names)[HIVE_NAME_BYTES], size_t queens,
+                     struct hive_buffer *from, struct hive_buffer *to)
+{
+    uint64_t senders = fault->way == CHAOS_INWARD ? ~fault->victims : fault->victims;
+    append_names(senders, names, queens, from);
+    if (fault->way == CHAOS_ALL_WAYS)
+        hive_buffer_append_text(to, "queens");
+    else
+        append_names(~senders, names, queens, to);
 }
 
 void chaos_fault_command(const struct chaos_fault *fault, char (*names)[HIVE_NAME_BYTES], size_t queens,
                          struct hive_buffer *text)
 {
-    uint64_t first = fault->way == CHAOS_INWARD ? ~fault->victims : fault->victims;
-    hive_buffer_append_text(text, chaos_kind_names[fault->kind]);
-    append_names(first, names, queens, text);
-    if (fault->kind == CHAOS_CUT)
-        append_names(~first, names, queens, text);
-    if (fault->way != CHAOS_BOTH_WAYS)
+    hive_buffer_format(text, "%s%s", chaos_kind_names[fault->kind], fault->victims ? " " : "");
+    if (fault->kind == CHAOS_CUT) {
+        struct hive_buffer to = {0};
+        chaos_cut_sides(fault, names, queens, text, &to);
+        hive_buffer_format(text, " %s", to.data);
+        hive_buffer_finish(&to);
+    } else {
+        append_names(fault->victims, names, queens, text);
+    }
+    if (fault->way == CHAOS_OUTWARD || fault->way == CHAOS_INWARD)
         hive_buffer_append_text(text, " --one-way");
     if (fault->kind == CHAOS_DELAY)
         hive_buffer_format(text, " queens queens %" PRId64 "ms±%" PRId64, fault->delay_ms, fault->jitter_ms);
@@ -250,6 +369,8 @@ void chaos_fault_describe(const struct chaos_fault *fault, char (*names)[HIVE_NA
     for (size_t i = 0; i < 64; i++)
         if (!fault->is_leader && fault->victims >> i & 1)
             hive_buffer_format(text, " %s", names[i]);
-    if (fault->way != CHAOS_BOTH_WAYS)
+    if (fault->way == CHAOS_ALL_WAYS)
+        hive_buffer_append_text(text, " (also from each other)");
+    else if (fault->way != CHAOS_BOTH_WAYS)
         hive_buffer_format(text, " (one way, %s)", fault->way == CHAOS_OUTWARD ? "out" : "in");
 }

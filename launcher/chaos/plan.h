@@ -25,8 +25,9 @@ enum chaos_kind {
 #define CHAOS_KINDS 8
 extern const char *const chaos_kind_names[CHAOS_KINDS];
 
-/* Of a cut: what the queens send, what they receive, or both. */
-enum chaos_way { CHAOS_BOTH_WAYS, CHAOS_OUTWARD, CHAOS_INWARD };
+/* Of a cut: what the queens send to the others, what they receive from them, or both. CHAOS_ALL_WAYS also
+ * cuts the links between the victims. */
+enum chaos_way { CHAOS_BOTH_WAYS, CHAOS_OUTWARD, CHAOS_INWARD, CHAOS_ALL_WAYS };
 
 struct chaos_fault {
     int64_t at_ms, until_ms; /* since the beginning */
@@ -37,6 +38,7 @@ struct chaos_fault {
     enum chaos_way way;
     int64_t delay_ms, jitter_ms;
     int percent;
+    bool takes_majority; /* it is the first fault of a harsh plan */
 };
 
 struct chaos_settings {
@@ -47,8 +49,10 @@ struct chaos_settings {
     /* A bit for each kind. */
     unsigned kinds;
     int64_t for_ms, every_ms;
-    /* More than a minority may be away at the same time. */
+    /* The first fault takes the majority away, if the kinds allow that, and later ones may do so. */
     bool is_harsh;
+    /* The first fault comes at time 0. The plan may then end later than `for_ms`. */
+    bool starts_at_once;
 };
 
 struct chaos_plan {
@@ -66,11 +70,26 @@ void chaos_plan_finish(struct chaos_plan *plan);
 /* How many queens the fault takes away. */
 size_t chaos_fault_cost(const struct chaos_fault *fault);
 
+/* Returns true if the fault stops messages from queen `from` to queen `to`. Its victims must be known. */
+bool chaos_fault_blocks(const struct chaos_fault *fault, size_t from, size_t to);
+
+/* Returns true if the fault lasts until it is undone. The others are over once they have been injected. */
+bool chaos_fault_lasts(const struct chaos_fault *fault);
+
+/* Returns true if the plan cuts the leader off often enough for its length. Only then can the old leader be
+ * asked for a key that a new one has changed. */
+bool chaos_plan_tests_reads(const struct chaos_plan *plan, const struct chaos_settings *settings);
+
 /* Parses the names of kinds into bits. 0, or -EINVAL and a message. */
 int chaos_kinds_parse(const struct hive_strings *words, unsigned *kinds, struct hive_error *error);
 
-/* Appends the fault as the arguments of the launcher that would inject it: "cut q1,q2 q3,q4,q5 --one-way". Its
- * victims must be known. */
+/* Appends the two sides of a cut as the launcher takes them: "q1,q2" and "q3,q4,q5". Its victims must be
+ * known. */
+void chaos_cut_sides(const struct chaos_fault *fault, char (*names)[HIVE_NAME_BYTES], size_t queens,
+                     struct hive_buffer *from, struct hive_buffer *to);
+
+/* Appends the fault as the arguments of the launcher that would inject it: "cut q1,q2 q3,q4,q5 --one-way".
+ * Its victims must be known. */
 void chaos_fault_command(const struct chaos_fault *fault, char (*names)[HIVE_NAME_BYTES], size_t queens,
                          struct hive_buffer *text);
 

@@ -34,6 +34,9 @@ static void count_outcomes(struct chaos_report *report)
         if (!is_write(op))
             count = op->outcome == HIVE_HISTORY_DONE ? &report->reads : &report->reads_failed;
         ++*count;
+        report->acknowledged_during_faults += is_acknowledged(op) &&
+                                              op->invoked_us >= report->faults_from_us &&
+                                              op->returned_us <= report->faults_until_us;
     }
 }
 
@@ -163,13 +166,13 @@ void chaos_report_check(struct chaos_report *report)
         hive_buffer_append_text(&report->findings, report->crashes);
     if (!report->has_recovered)
         hive_buffer_format(&report->findings, "the cluster did not recover: %s\n", report->trouble);
-    bool has_writes = report->acknowledged && !report->was_unavailable;
-    report->is_untested = !report->findings.size && (!count_faults(report) || !has_writes);
+    bool has_faults = count_faults(report) > 0;
+    report->is_untested = !report->findings.size && (!has_faults || !report->acknowledged_during_faults);
     if (report->is_untested)
         hive_buffer_append_text(
             &report->findings,
-            has_writes ? "no fault was injected: try a longer --for, or a shorter --every\n"
-                       : "no write was acknowledged during the faults, so there was nothing to check\n");
+            has_faults ? "no write was acknowledged during the faults, so there was nothing to check\n"
+                       : "no fault was injected: try a longer --for, or a shorter --every\n");
     bool is_broken = report->keys_wrong || report->lost || violations->size;
     report->status = is_broken                                   ? HIVE_EXIT_BROKEN
                      : !report->has_recovered || report->crashes ? HIVE_EXIT_FAILED
@@ -198,6 +201,10 @@ static void describe_faults(const struct chaos_report *report, struct hive_buffe
     }
     if (report->skipped)
         hive_buffer_format(text, " (%d skipped: not possible at that moment)", report->skipped);
+    if (report->is_harsh || report->majority_losses.count) {
+        hive_buffer_append_text(text, "\n  majority    ");
+        majority_losses_describe(&report->majority_losses, text);
+    }
 }
 
 void chaos_report_describe(const struct chaos_report *report, struct hive_buffer *text)
@@ -221,6 +228,8 @@ void chaos_report_describe(const struct chaos_report *report, struct hive_buffer
                        report->acknowledged, report->unknown, report->refused, report->without_effect);
     if (report->lost || !report->keys_wrong) /* later writes can hide a loss from the last read */
         hive_buffer_format(text, "; %d lost", report->lost);
+    hive_buffer_format(text, "\n              %d were acknowledged during the faults",
+                       report->acknowledged_during_faults);
     hive_buffer_format(text, "\n  longest gap %.1f s without an acknowledged write\n",
                        (double)report->longest_gap_ms / 1000);
     hive_buffer_format(text, "  reads       %d, and %d without an answer\n", report->reads,
@@ -276,8 +285,16 @@ static const struct hive_json_field leaderless_fields[] = {
     {0},
 };
 
+static const struct hive_json_field majority_fields[] = {
+    {"count", HIVE_JSON_INT, AT(majority_losses.count)},
+    {"max_ms", HIVE_JSON_NUMBER, AT(majority_losses.max_ms)},
+    {"total_ms", HIVE_JSON_NUMBER, AT(majority_losses.total_ms)},
+    {0},
+};
+
 static const struct hive_json_field write_fields[] = {
     {"acknowledged", HIVE_JSON_INT, AT(acknowledged)},
+    {"acknowledged_during_faults", HIVE_JSON_INT, AT(acknowledged_during_faults)},
     {"unknown", HIVE_JSON_INT, AT(unknown)},
     {"refused", HIVE_JSON_INT, AT(refused)},
     {"without_effect", HIVE_JSON_INT, AT(without_effect)},
@@ -301,6 +318,7 @@ static const struct hive_json_field report_fields[] = {
     {"elections", HIVE_JSON_INT, AT(observation.elections)},
     {"terms", GROUP(term_fields)},
     {"leaderless", GROUP(leaderless_fields)},
+    {"majority_lost", GROUP(majority_fields)},
     {"writes", GROUP(write_fields)},
     {"reads", GROUP(read_fields)},
     {"keys", HIVE_JSON_INT, AT(keys)},

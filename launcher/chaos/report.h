@@ -6,6 +6,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "chaos/majority.h"
 #include "chaos/observer.h"
 #include "chaos/plan.h"
 #include "hive/buffer.h"
@@ -27,8 +28,10 @@ struct chaos_report {
     uint64_t down;
     /* Faults that were injected, by kind, and those that were not possible at their time. */
     int faults[CHAOS_KINDS], skipped;
-    /* No write was acknowledged before the faults ended. */
-    bool was_unavailable;
+    /* By the clock of the history: when the first fault took effect, and when the faults were removed. */
+    int64_t faults_from_us, faults_until_us;
+    bool is_harsh;
+    struct majority_losses majority_losses;
     struct observation observation; /* owned */
     /* The last read of each key was made after the faults had ended. */
     const struct hive_history *history;
@@ -43,6 +46,8 @@ struct chaos_report {
     /* ---- the result ---- */
 
     int acknowledged, unknown, refused, lost; /* writes */
+    /* Writes that were both sent and acknowledged between the first fault and the end of the faults. */
+    int acknowledged_during_faults;
     /* Writes that were answered and changed nothing: a condition was false, or there was no such key. */
     int without_effect;
     /* The longest time without an acknowledged write. */
@@ -55,7 +60,7 @@ struct chaos_report {
     /* OK, FAILED, or UNKNOWN if it could not be decided. */
     enum hive_exit status;
     bool is_ok;
-    /* The checks found nothing, but there was no fault or no acknowledged write. */
+    /* The checks found nothing, but there was no fault, or no write was acknowledged during the faults. */
     bool is_untested;
 };
 

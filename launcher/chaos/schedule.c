@@ -16,6 +16,8 @@
 /* The kinds of faults that take no queen away from the majority. */
 #define FREE_KINDS (1U << CHAOS_DELAY | 1U << CHAOS_LOSE | 1U << CHAOS_TRANSFER)
 
+#define SEED_DRAWS 300 /* with the defaults, about one seed in twenty is suitable */
+
 static void find_queens(struct chaos_schedule *schedule)
 {
     const struct hive_cluster_file *cluster_file = schedule->cluster_file;
@@ -27,6 +29,19 @@ static void find_queens(struct chaos_schedule *schedule)
         if (node->state != HIVE_NODE_RUNNING)
             schedule->settings.down |= UINT64_C(1) << schedule->settings.queens;
         memcpy(schedule->names[schedule->settings.queens++], node->name, sizeof *schedule->names);
+    }
+}
+
+/* Makes the plan from a random seed. Seeds whose plans do not test reads are passed over, which leaves the
+ * plan of each seed as it is. */
+static void choose_seed(struct chaos_schedule *schedule)
+{
+    for (int i = 0; i < SEED_DRAWS; i++) {
+        chaos_plan_finish(&schedule->plan);
+        schedule->settings.seed = hive_random_below(UINT32_MAX);
+        chaos_plan_make(&schedule->plan, &schedule->settings);
+        if (chaos_plan_tests_reads(&schedule->plan, &schedule->settings))
+            return;
     }
 }
 
@@ -42,7 +57,7 @@ int chaos_schedule_init(struct chaos_schedule *schedule, const struct hive_clust
     settings->for_ms = choice->for_ms;
     settings->every_ms = choice->every_ms;
     settings->is_harsh = choice->is_harsh;
-    settings->seed = choice->seed >= 0 ? (uint64_t)choice->seed : hive_random_below(UINT32_MAX);
+    settings->starts_at_once = choice->starts_at_once;
     if (!cluster_file->can_fault && choice->kinds.count && kinds & LINK_KINDS)
         return hive_error_set(
             error, -EINVAL, "cluster %s was started with --no-faults: cut, delay and lose are not available",
@@ -67,7 +82,12 @@ int chaos_schedule_init(struct chaos_schedule *schedule, const struct hive_clust
             "down, add others with 'launcher add %s', or use --harsh to inject them anyway",
             up, settings->queens, sys->member, sys->member);
     settings->kinds = kinds;
-    chaos_plan_make(&schedule->plan, settings);
+    if (choice->seed < 0) {
+        choose_seed(schedule);
+    } else {
+        settings->seed = (uint64_t)choice->seed;
+        chaos_plan_make(&schedule->plan, settings);
+    }
     return 0;
 }
 
@@ -77,18 +97,12 @@ void chaos_schedule_finish(struct chaos_schedule *schedule)
     free(schedule->names);
 }
 
-struct injector *chaos_schedule_injector(const struct chaos_schedule *schedule, struct observer *observer,
-                                         int64_t began_ms, void (*report)(void *context, const char *text),
-                                         void *context)
+struct injector *chaos_schedule_injector(const struct chaos_schedule *schedule, struct injector_config config)
 {
-    const struct injector_config config = {.cluster_file = schedule->cluster_file,
-                                           .observer = observer,
-                                           .names = schedule->names,
-                                           .queens = schedule->settings.queens,
-                                           .spare = chaos_plan_spare(&schedule->settings),
-                                           .down = schedule->settings.down,
-                                           .began_ms = began_ms,
-                                           .report = report,
-                                           .context = context};
+    config.cluster_file = schedule->cluster_file;
+    config.names = schedule->names;
+    config.queens = schedule->settings.queens;
+    config.spare = chaos_plan_spare(&schedule->settings);
+    config.down = schedule->settings.down;
     return injector_create(&config);
 }

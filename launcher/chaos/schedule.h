@@ -16,6 +16,7 @@ struct chaos_choice {
     int64_t seed;              /* -1 for a random seed */
     struct hive_strings kinds; /* names that chaos_kinds_parse accepts; empty for all kinds */
     bool is_harsh;
+    bool starts_at_once; /* see struct chaos_settings */
 };
 
 struct chaos_schedule {
@@ -31,10 +32,9 @@ int chaos_schedule_init(struct chaos_schedule *schedule, const struct hive_clust
                         const struct chaos_choice *choice, struct hive_error *error);
 void chaos_schedule_finish(struct chaos_schedule *schedule);
 
-/* Creates an injector for the cluster and the queens of this schedule. The other arguments become the members
- * of struct injector_config with the same names. */
-struct injector *chaos_schedule_injector(const struct chaos_schedule *schedule, struct observer *observer,
-                                         int64_t began_ms, void (*report)(void *context, const char *text),
-                                         void *context);
+/* Creates an injector for the cluster and the queens of this schedule. The caller sets the observer, the time
+ * and the callbacks in `config`. */
+struct injector *chaos_schedule_injector(const struct chaos_schedule *schedule,
+                                         struct injector_config config);
 
 #endif

@@ -28,18 +28,26 @@ void command_set_environment(const struct hive_cluster_file *cluster_file, const
     words_free(variables);
 }
 
-int command_start(struct command *command, const struct hive_strings *words, struct hive_error *error)
+int command_init(struct command *command, struct hive_error *error)
 {
-    struct words argv = {0};
     int signals = await_signals(NULL);
     if (signals < 0)
         return hive_error_set(error, signals, "cannot make a signalfd: %s", strerror(-signals));
+    command->signals = signals;
+    return 0;
+}
+
+void command_start(struct command *command, const struct hive_strings *words)
+{
+    struct words argv = {0};
     for (size_t i = 0; i < words->count; i++)
         words_copy(&argv, words->items[i]);
-    command->signals = signals;
+    sigset_t pending;
+    sigpending(&pending);
     child_start(&command->child, &(struct spawn){.argv = argv.items, .death_signal = SIGTERM}, "launcher: ");
+    if (sigismember(&pending, SIGINT)) /* the command did not exist yet, so it has not got this Ctrl-C */
+        hive_process_signal(command->child.process, SIGINT);
     words_free(argv.items);
-    return 0;
 }
 
 void command_take_signals(struct command *command)

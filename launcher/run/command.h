@@ -15,10 +15,12 @@ struct command {
 /* Sets the environment variables by which programs find the cluster, in this process. */
 void command_set_environment(const struct hive_cluster_file *cluster_file, const struct hive_target *target);
 
-/* Starts the command `words`. From here on, the signals that would end this process go to the command, so
- * call it before threads start. Returns 0, or a negative errno and a message. A program that cannot be run
- * ends with status 126 or 127. */
-int command_start(struct command *command, const struct hive_strings *words, struct hive_error *error);
+/* Keeps the signals that would end this process for the command, so call it before threads start. Returns 0,
+ * or a negative errno and a message. */
+int command_init(struct command *command, struct hive_error *error);
+
+/* Starts the command `words`. A program that cannot be run ends with status 126 or 127. */
+void command_start(struct command *command, const struct hive_strings *words);
 
 /* Passes the pending signals on to the command, and records if the command has ended. Call it when `signals`
  * is readable. */

@@ -4,6 +4,7 @@
 #include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,11 +12,14 @@
 #include "hive/clock.h"
 
 #define PLANNED_FAULTS 100000 /* more than a day at the default rate */
+#define LEADER_MS      5000   /* for the observer to find the leader, which the first fault may be for */
+#define POLL_MS        5
 
 int run_faults_init(struct run_faults *faults, const struct hive_cluster_file *cluster_file,
                     struct chaos_choice choice, struct hive_error *error)
 {
     choice.for_ms = choice.every_ms * PLANNED_FAULTS;
+    choice.starts_at_once = true;
     int result = chaos_schedule_init(&faults->schedule, cluster_file, &choice, error);
     if (result)
         return result;
@@ -41,10 +45,18 @@ static void log_fault(void *context, const char *text)
 void run_faults_start(struct run_faults *faults)
 {
     assert(faults->log);
-    faults->began_ms = hive_clock_monotonic_ms();
     faults->observer = observer_create(faults->schedule.cluster_file);
-    faults->injector = chaos_schedule_injector(&faults->schedule, faults->observer, faults->began_ms,
-                                               log_fault, faults->log);
+    int64_t until_ms = hive_clock_monotonic_ms() + LEADER_MS;
+    while (observer_leader(faults->observer) < 0 && hive_clock_monotonic_ms() < until_ms)
+        poll(NULL, 0, POLL_MS);
+    faults->began_ms = hive_clock_monotonic_ms();
+    const struct injector_config config = {.observer = faults->observer,
+                                           .began_ms = faults->began_ms,
+                                           .report = log_fault,
+                                           .context = faults->log};
+    faults->injector = chaos_schedule_injector(&faults->schedule, config);
+    run_faults_inject(faults);
+    injector_await_effect(faults->injector);
 }
 
 int run_faults_inject(struct run_faults *faults)
@@ -64,15 +76,32 @@ int run_faults_inject(struct run_faults *faults)
     return -1;
 }
 
+void run_faults_end(struct run_faults *faults)
+{
+    if (faults->injector)
+        faults->majority_losses = injector_majority_losses(faults->injector);
+}
+
+static void print_summary(const struct run_faults *faults)
+{
+    struct hive_buffer text = {0};
+    int count = 0;
+    for (int kind = 0; kind < CHAOS_KINDS; kind++)
+        count += injector_count(faults->injector, (enum chaos_kind)kind);
+    hive_buffer_format(&text, "%d fault%s injected", count, count == 1 ? " was" : "s were");
+    if (faults->schedule.settings.is_harsh) {
+        hive_buffer_append_text(&text, "; the majority was ");
+        majority_losses_describe(&faults->majority_losses, &text);
+    }
+    fprintf(stderr, "launcher: %s\n", text.data);
+    hive_buffer_finish(&text);
+}
+
 void run_faults_finish(struct run_faults *faults)
 {
     if (faults->injector) {
-        int count = 0;
         injector_stop(faults->injector);
-        for (int kind = 0; kind < CHAOS_KINDS; kind++)
-            count += injector_count(faults->injector, (enum chaos_kind)kind);
-        fprintf(stderr, "launcher: %d fault%s injected%s\n", count, count == 1 ? " was" : "s were",
-                faults->next ? "" : ": the command ended before the first one");
+        print_summary(faults);
         injector_destroy(faults->injector);
         observer_destroy(faults->observer);
     }

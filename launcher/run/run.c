@@ -47,7 +47,8 @@ static const struct hive_option own_options[] = {
      .help =
          "Where the files of a failed run are kept; default: $XDG_STATE_HOME/hive-runs, for the last 100"},
     {"chaos", 0, HIVE_OPTION_FLAG, AT(has_chaos), .group = FAULTS,
-     .help = "Inject random faults while the command runs, as 'launcher chaos' does, but write no keys"},
+     .help = "Inject random faults from the start of the command on, as 'launcher chaos' does, but write "
+             "no keys"},
     {"seed", 0, HIVE_OPTION_INT, AT(chaos.seed), .argument = "N", .max = CHAOS_SEED_MAX, .group = FAULTS,
      .help = "The same seed repeats the same faults. Default: random; it is printed"},
     {"every", 0, HIVE_OPTION_MS, AT(chaos.every_ms), .argument = "TIME", .min = 200, .max = 3600000,
@@ -55,7 +56,7 @@ static const struct hive_option own_options[] = {
     {"kinds", 'k', HIVE_OPTION_LIST, AT(chaos.kinds), .argument = "KIND", .group = FAULTS,
      .help = "Only these faults: kill, pause, stop, wipe, cut, delay, lose, transfer"},
     {"harsh", 0, HIVE_OPTION_FLAG, AT(chaos.is_harsh), .group = FAULTS,
-     .help = "Also take down a majority of the queens"},
+     .help = "Begin by taking down a majority of the queens for 6 s, and let later faults do that, too"},
     {0},
 };
 
@@ -126,11 +127,14 @@ static int run_command(const struct run *run, const struct hive_cluster_file *cl
     recorder_start(&recorder, cluster_file);
     artifacts_hold(&artifacts, cluster_file);
     command_set_environment(cluster_file, target);
-    int result = command_start(command, &run->words, &error);
+    int result = command_init(command, &error);
     if (!result && run->has_chaos)
         run_faults_start(&faults);
-    if (!result)
+    if (!result) {
+        command_start(command, &run->words);
         await_command(command, &recorder, &faults);
+    }
+    run_faults_end(&faults);
     int status = spawn_shell_status(command->child.status);
     recorder_stop(&recorder, status != 0);
     run_faults_finish(&faults);

@@ -16,6 +16,7 @@ class StaleProxy:
     def __init__(self, address, others, token):
         self.seen = {}  # path -> the first answer with a value; repeated for every third read
         self.reads = 0
+        self.queen = address
         proxy = self
 
         class Handler(BaseHTTPRequestHandler):
@@ -28,8 +29,9 @@ class StaleProxy:
                 length = int(self.headers.get("Content-Length", 0))
                 headers = {name: value for name, value in self.headers.items() if name not in ("Host", "Content-Length")}
                 headers["Authorization"] = f"Bearer {token}"
+                path = proxy.reroute(self.command, self.path)
                 connection = http.client.HTTPConnection(address, timeout=5)
-                connection.request(self.command, self.path, body=self.rfile.read(length) if length else None, headers=headers)
+                connection.request(self.command, path, body=self.rfile.read(length) if length else None, headers=headers)
                 answer = connection.getresponse()
                 kept = {name: answer.headers[name] for name in KEPT if name in answer.headers}
                 if answer.status == 307:
@@ -69,6 +71,10 @@ class StaleProxy:
 
     def receive(self, path):
         """Is called for each request before it is forwarded."""
+
+    def reroute(self, _method, path):
+        """Returns the path that the queen is asked for."""
+        return path
 
     def change(self, path, headers, body):
         if not path.startswith("/kv/"):

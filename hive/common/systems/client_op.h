@@ -23,6 +23,8 @@ struct client_op {
     int64_t attempt_ms, timeout_ms;
     /* The answer must reveal a change of the leader: by its term, or else by coming from the leader. */
     bool names_leader;
+    /* Redirects to nodes outside the target are not followed. */
+    bool is_confined;
     void (*done)(struct client_op *op);
     void *context;
 

@@ -1,5 +1,6 @@
 """`launcher chaos`: faults are injected while clients use a cluster, and the results are checked."""
 
+import contextlib
 import json
 import os
 import re
@@ -8,7 +9,7 @@ import shutil
 import signal
 
 import pytest
-from cluster import HIVE, SLOWNESS, await_
+from cluster import HIVE, SLOWNESS, await_, call
 from launched import ELECTION
 from processes import free_ports, is_alive
 from stale_proxy import StaleProxy
@@ -29,6 +30,12 @@ def report_of(chaos, **expected):
     """The JSON at the end of its output."""
     finish(chaos, **expected)
     return json.loads(re.search(r"^{.*}$", chaos.text, re.MULTILINE).group())
+
+
+def await_writes_during_faults(chaos):
+    """Waits until the progress shows more writes than at the end of the first fault, apart from those then under way."""
+    before = int(chaos.await_text(r"ended: .* (\d+) acknowledged")[1])
+    await_(lambda: int(re.findall(r"(\d+) acknowledged", chaos.text)[-1]) > before + 5, "writes are acknowledged")
 
 
 @pytest.mark.slow
@@ -61,7 +68,7 @@ def test_a_running_cluster_gets_the_same_faults_with_the_same_seed_and_is_restor
     assert first["plan"] == second["plan"]
     assert first["plan"] and all(fault["fault"].split()[0] in ("kill", "pause", "cut", "transfer") for fault in first["plan"])
     chaos = state.start("chaos", "--for", "1h", "--every", "1s", "--kinds", "kill,pause")
-    chaos.await_text(r"(?m)^ *\d+\.\ds  (kill|pause) q\d")
+    await_writes_during_faults(chaos)
     chaos.signal(signal.SIGINT)
     finish(chaos, status=-signal.SIGINT)
     assert re.search(r"all checks passed\n  faults      \d+: ", chaos.text), chaos.text
@@ -100,8 +107,9 @@ def test_a_run_without_a_fault_does_not_pass(state):
     assert (keys.returncode, keys.stdout.count("\n")) == (0, 1), "its keys are deleted"
 
 
-def report_behind(state, kind_of_proxy):
-    start(state)
+@contextlib.contextmanager
+def behind_proxies(state, kind_of_proxy):
+    """Meanwhile, the cluster 'stale' leads to the queens of the running cluster, through proxies."""
     others = {}
     # The same cluster under another name, and without its token: proxies can change only answers that
     # are not signed.
@@ -117,11 +125,37 @@ def report_behind(state, kind_of_proxy):
     ledger["name"] = "stale"
     with open(state.path("stale", "cluster.json"), "w", encoding="utf-8") as file:
         json.dump(ledger, file)
-    report = report_of(state.start("chaos", "--cluster", "stale", "--for", "3s", "--every", "1s", "--kinds", "transfer", "--json"),
-                       status=7)  # fmt: skip
+    yield
     for proxy in proxies:
         proxy.close()
-    return report
+
+
+def report_behind(state, kind_of_proxy):
+    start(state)
+    with behind_proxies(state, kind_of_proxy):
+        chaos = state.start("chaos", "--cluster", "stale", "--for", "3s", "--every", "1s", "--kinds", "transfer", "--json")
+        return report_of(chaos, status=7)
+
+
+@pytest.mark.slow
+def test_a_leader_that_reads_without_asking_the_majority_is_detected(state):
+    """The old leader steps down before the writers give up on it, after a second. The seed cuts three leaders off, and a busy
+    machine gets further runs."""
+
+    class Hasty(StaleProxy):
+        def reroute(self, method, path):
+            if method != "GET" or not path.startswith("/kv/") or call(self.queen, "GET", "/healthz").json()["raft_state"] != "LEADER":
+                return path
+            return path.split("?")[0] + "?consistency=stale"
+
+    state.cluster(3, 0, "--port-queens", str(free_ports(3)), "--election-timeout", "200-900ms")
+    with behind_proxies(state, Hasty):
+        for _ in range(4):
+            chaos = state.start("chaos", "--cluster", "stale", "--for", "9s", "--every", "2s", "--kinds", "cut", "--seed", "3")
+            if chaos.process.wait(120 * SLOWNESS) == 7:
+                break
+    finish(chaos, status=7)
+    assert "NOT LINEARIZABLE" in chaos.text
 
 
 def test_stale_reads_are_detected(state):
@@ -185,6 +219,33 @@ def test_a_run_whose_only_writes_come_after_the_faults_does_not_pass(state):
     state.order("restart", "q1")
     finish(chaos, status=8)
     assert "no write was acknowledged" in chaos.text
+
+
+def test_writes_before_the_first_fault_do_not_make_a_run_pass(state):
+    start(state)
+    chaos = state.start("chaos", "--for", f"{4 * SLOWNESS}s", "--every", f"{3 * SLOWNESS}s", "--kinds", "delay", "--seed", "1", "--json")
+    await_(lambda: state.run("get", "--prefix", "chaos/", "--keys-only", "--cluster", "hive-a", program=HIVE).stdout, "it has written")
+    chaos.signal(signal.SIGSTOP)
+    assert "  delay" not in chaos.text, "the test is too slow"
+    state.order("kill", "q1", "q2")
+    chaos.signal(signal.SIGCONT)
+    chaos.await_text("all faults removed")
+    state.order("restart", "q1", "q2")
+    report = report_of(chaos, status=8)
+    assert report["faults"]["delay"] == 1 and report["writes"]["acknowledged"] > 1
+    assert report["writes"]["acknowledged_during_faults"] == 0
+
+
+@pytest.mark.parametrize("kind", ["kill", "pause", "stop", "cut"])
+def test_a_harsh_run_takes_the_majority_down_and_reports_for_how_long(state, kind):
+    """The clients are the judge: they get no acknowledgement for at least that time."""
+    state.cluster(5, 0, "--port-queens", str(free_ports(5)), "--election-timeout", ELECTION)
+    chaos = state.start("chaos", "--harsh", "--kinds", kind, "--for", f"{6 * SLOWNESS}s", "--every", "1h", "--json")
+    assert chaos.process.wait(120 * SLOWNESS) in (0, 8), chaos.text  # a busy machine may need the rest of the run for an election
+    report = report_of(chaos, status=chaos.process.returncode)
+    lost = report["majority_lost"]
+    assert report["faults"][kind] == lost["count"] == 1 and report["linearizable"] and report["recovered"]
+    assert 0 < lost["max_ms"] == lost["total_ms"] < report["writes"]["longest_silence_ms"] + 500 * SLOWNESS
 
 
 def test_a_queen_that_was_down_from_the_start_may_become_the_leader(state):

@@ -96,6 +96,20 @@ def test_chaos_is_repeated_by_its_seed_and_writes_no_keys(state):
     assert first_fault("--seed", seed) == (seed, fault)
 
 
+@pytest.mark.parametrize("seed", ["1", "5"])
+def test_the_first_fault_is_in_effect_when_the_command_starts(state, seed):
+    """With the second seed, the fault is for the leader."""
+    script = 'cat "$XDG_STATE_HOME/hive/$HIVE_CLUSTER/cluster.json"'
+    result = run(state, script, "--queens=3", "--chaos", "--kinds=pause", "--every=1h", "--seed", seed)
+    assert "1 fault was injected" in result.stderr
+    assert [node["state"] for node in json.loads(result.stdout)["nodes"]].count("paused") == 1
+
+
+def test_a_harsh_run_begins_without_a_majority_and_keeps_the_status_of_the_command(state):
+    result = run(state, "hive put a 1 --timeout 1s || exit 42", "--queens=3", "--chaos", "--harsh", "--kinds=kill", status=42)
+    assert float(re.search(r"the majority was lost for (\d+\.\d) s", result.stderr)[1]) >= 1
+
+
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL])
 def test_signals_end_the_command_and_the_cluster(state, number):
     launcher = state.start(*SMALL, "sh", "-c", "echo pid $$; exec sleep 600")

@@ -3,9 +3,11 @@
 #include <string.h>
 
 #include "hive/json.h"
+#include "launcher/chaos/majority.h"
 #include "launcher/chaos/observer.h"
 #include "launcher/chaos/plan.h"
 #include "launcher/chaos/report.h"
+#include "launcher/chaos/schedule.h"
 #include "lib/unit.h"
 
 #define ALL   0xffU
@@ -59,6 +61,7 @@ TEST(plans_take_away_as_many_queens_as_allowed)
             faults += plan.count;
             for (size_t i = 0; i < plan.count; i++) {
                 size_t wiped, away = away_at(&plan, plan.faults[i].at_ms, settings.down, &wiped);
+                away = away < settings.queens ? away : settings.queens; /* a leader may be named, too */
                 most = away > most ? away : most;
                 assert_true(wiped <= 1);
                 assert_true(plan.faults[i].until_ms <= settings.for_ms);
@@ -86,6 +89,123 @@ TEST(the_same_seed_draws_the_same)
     chaos_plan_finish(&one);
     chaos_plan_finish(&same);
     chaos_plan_finish(&other);
+}
+
+/* Adds the faults of the plan from `first` on to a checksum. */
+static uint64_t sum_up(uint64_t sum, const struct chaos_plan *plan, size_t first)
+{
+    for (const struct chaos_fault *fault = plan->faults + first; fault < plan->faults + plan->count;
+         fault++) {
+        const int64_t values[] = {fault->at_ms,     fault->until_ms,         fault->kind,
+                                  fault->is_leader, (int64_t)fault->victims, fault->way,
+                                  fault->delay_ms,  fault->jitter_ms,        fault->percent};
+        for (size_t i = 0; i < sizeof values / sizeof *values; i++)
+            sum = sum * 31 + (uint64_t)values[i];
+    }
+    return sum;
+}
+
+/* The sums are those of release 1.6.0. A harsh plan has one more fault, at its beginning. */
+TEST(a_seed_keeps_the_faults_of_earlier_releases)
+{
+    static const uint64_t released[] = {0x2b7c347f26760422, 0xa922b51b9bfa49d2};
+    for (size_t is_harsh = 0; is_harsh < 2; is_harsh++) {
+        uint64_t sum = 0;
+        for (uint64_t seed = 0; seed < SEEDS; seed++) {
+            struct chaos_settings settings = settings_of(seed, 5);
+            struct chaos_plan plan;
+            settings.is_harsh = is_harsh;
+            chaos_plan_make(&plan, &settings);
+            sum = sum_up(sum, &plan, is_harsh);
+            chaos_plan_finish(&plan);
+        }
+        assert_int_equal(sum, released[is_harsh]);
+    }
+}
+
+TEST(a_harsh_plan_begins_by_taking_just_the_majority)
+{
+    for (uint64_t seed = 0; seed < 1000; seed++) {
+        struct chaos_settings settings = settings_of(seed, 3 + seed % 5);
+        struct chaos_plan plan;
+        size_t wiped;
+        settings.is_harsh = true;
+        settings.down = seed % 3 == 0;
+        settings.for_ms = seed % 2 ? 60000 : 3000;
+        chaos_plan_make(&plan, &settings);
+        const struct chaos_fault *first = &plan.faults[0];
+        size_t left = settings.queens - away_at(&plan, first->at_ms, settings.down, &wiped);
+        assert_int_equal(left, settings.queens / 2);
+        assert_int_equal(wiped, 0);
+        assert_int_equal(first->victims & settings.down, 0);
+        assert_int_equal(first->until_ms - first->at_ms, seed % 2 ? 6000 : 1000);
+        assert_true(first->kind != CHAOS_CUT || first->way == CHAOS_ALL_WAYS);
+        assert_true(first->at_ms < plan.faults[1].at_ms);
+        chaos_plan_finish(&plan);
+    }
+}
+
+TEST(a_plan_that_starts_at_once_has_the_same_faults_at_the_same_distances)
+{
+    for (uint64_t seed = 0; seed < SEEDS; seed++) {
+        struct chaos_settings settings = settings_of(seed, 5);
+        struct chaos_plan usual, early;
+        size_t first = settings.is_harsh = seed % 2;
+        chaos_plan_make(&usual, &settings);
+        settings.starts_at_once = true;
+        chaos_plan_make(&early, &settings);
+        assert_int_equal(early.faults[0].at_ms, 0);
+        assert_true(!settings.is_harsh || early.faults[1].at_ms > early.faults[0].until_ms);
+        int64_t by_ms = usual.faults[first].at_ms - early.faults[first].at_ms;
+        for (size_t i = first; i < early.count; i++) {
+            early.faults[i].at_ms += by_ms;
+            early.faults[i].until_ms += by_ms;
+        }
+        assert_int_equal(sum_up(0, &early, first), sum_up(0, &usual, first));
+        chaos_plan_finish(&usual);
+        chaos_plan_finish(&early);
+    }
+}
+
+TEST(a_random_seed_is_one_whose_plan_cuts_the_leader_off)
+{
+    struct hive_cluster_file_node queens[5];
+    for (size_t i = 0; i < 5; i++)
+        queens[i] = (struct hive_cluster_file_node){.role = HIVE_ROLE_QUEEN, .state = HIVE_NODE_RUNNING};
+    const struct hive_cluster_file cluster_file = {.nodes = queens, .node_count = 5, .can_fault = true};
+    for (int run = 0; run < 50; run++) {
+        struct chaos_choice choice = {.for_ms = 60000, .every_ms = 3000, .seed = -1};
+        struct chaos_schedule drawn, repeated;
+        size_t cuts = 0;
+        assert_int_equal(chaos_schedule_init(&drawn, &cluster_file, &choice, NULL), 0);
+        for (size_t i = 0; i < drawn.plan.count; i++)
+            cuts += drawn.plan.faults[i].kind == CHAOS_CUT && drawn.plan.faults[i].is_leader;
+        assert_true(cuts >= 2);
+        choice.seed = (int64_t)drawn.settings.seed;
+        assert_int_equal(chaos_schedule_init(&repeated, &cluster_file, &choice, NULL), 0);
+        assert_int_equal(sum_up(0, &repeated.plan, 0), sum_up(0, &drawn.plan, 0));
+        chaos_schedule_finish(&drawn);
+        chaos_schedule_finish(&repeated);
+    }
+}
+
+TEST(the_majority_is_lost_while_no_queen_reaches_more_than_half)
+{
+    static struct majority majority;
+    const struct chaos_fault split = {.kind = CHAOS_CUT, .victims = 7},
+                             kill = {.kind = CHAOS_KILL, .victims = 1},
+                             apart = {.kind = CHAOS_CUT, .victims = 7, .way = CHAOS_ALL_WAYS};
+    majority_init(&majority, 5, 0, 0);
+    majority_add_fault(&majority, &split, 100); /* three against two */
+    assert_int_equal(majority_losses_until(&majority, 900).count, 0);
+    majority_add_fault(&majority, &kill, 1000); /* two against two */
+    majority_remove_fault(&majority, &split, 1500);
+    majority_add_fault(&majority, &apart, 2000);
+    majority_remove_fault(&majority, &kill, 2100);
+    struct majority_losses losses = majority_losses_until(&majority, 4000);
+    assert_int_equal(losses.count, 2);
+    assert_int_equal(losses.max_ms, 2000);
+    assert_int_equal(losses.total_ms, 2500);
 }
 
 /* In a moment; comparing each fault with all others took minutes. */
@@ -144,6 +264,7 @@ BEFORE_EACH
     report = (struct chaos_report){
         .history = &history, .keys = 2, .has_recovered = true, .observation = {.hashes_compared = 1}};
     report.faults[CHAOS_KILL] = 1;
+    report.faults_until_us = INT64_MAX;
 }
 
 AFTER_EACH
@@ -268,6 +389,18 @@ TEST(a_run_without_an_acknowledged_write_decides_nothing)
     read_returns(0, 0, 0);
     expect(HIVE_EXIT_INCOMPLETE, 0, 0);
     assert_non_null(strstr(report.findings.data, "no write was acknowledged"));
+}
+
+TEST(only_a_write_between_the_first_fault_and_the_end_lets_a_run_pass)
+{
+    put(0, 5, true);
+    uint64_t early = begin(HIVE_HISTORY_PUT, 0);
+    report.faults_from_us = (int64_t)history.order;
+    end(early, HIVE_HISTORY_DONE, (struct hive_history_op){.index = 6});
+    report.faults_until_us = (int64_t)history.order;
+    read_returns(0, put(0, 7, false), 7);
+    expect(HIVE_EXIT_INCOMPLETE, 0, 0);
+    assert_non_null(strstr(report.findings.data, "no write was acknowledged during the faults"));
 }
 
 TEST(a_stale_read_is_found)
@@ -402,5 +535,7 @@ TEST(a_fault_is_printed_as_the_command_that_injects_it)
     expect_command((struct chaos_fault){.kind = CHAOS_CUT, .victims = 2, .way = CHAOS_INWARD},
                    "cut q1,q3,q4,q5 q2 --one-way");
     expect_command((struct chaos_fault){.kind = CHAOS_KILL, .victims = 4}, "kill q3");
+    expect_command((struct chaos_fault){.kind = CHAOS_CUT, .victims = 7, .way = CHAOS_ALL_WAYS},
+                   "cut q1,q2,q3 queens");
     expect_command((struct chaos_fault){.kind = CHAOS_LOSE, .percent = 5}, "lose queens queens 5%");
 }

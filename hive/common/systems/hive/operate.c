@@ -58,6 +58,7 @@ void hive_operate(struct client_op *op)
         .body_bytes = is_put ? strlen(value) : 0,
         .timeout_ms = op->timeout_ms,
         .attempt_ms = op->attempt_ms,
+        .is_confined = op->is_confined,
         .is_idempotent = is_read,
         .is_keyed = *op->idempotency_key && !is_read,
         .key = op->idempotency_key,
