@@ -174,22 +174,33 @@ static void make_on_hosts(struct hive_cluster_file *cluster_file, const struct l
         }
 }
 
-/* The hosts of the cluster's nodes. Release the items alone. */
-static struct host_list list_hosts(const struct hive_cluster_file *cluster_file)
+/* Appends the host to the list, which has room for it, unless it is there. The destination is not copied. */
+static void add_host(struct host_list *hosts, const struct host *host)
 {
-    struct host_list hosts = {.items = hive_calloc(cluster_file->node_count + 1, sizeof *hosts.items)};
+    for (size_t h = 0; h < hosts->count; h++)
+        if (strcmp(hosts->items[h].destination, host->destination) == 0)
+            return;
+    hosts->items[hosts->count++] = *host;
+}
+
+/* Lists the hosts for new nodes: those of the cluster's nodes, and then the connected ones. A host without
+ * nodes or a connection is left out, since its nodes were probably removed because it has failed. Release the
+ * items alone. */
+static struct host_list list_hosts(const struct hive_cluster_file *cluster_file,
+                                   const struct host_list *connected)
+{
+    size_t capacity = cluster_file->node_count + connected->count + 1;
+    struct host_list hosts = {.items = hive_calloc(capacity, sizeof *hosts.items)};
     for (size_t i = 0; i < cluster_file->node_count; i++) {
-        const struct hive_cluster_file_node *node = &cluster_file->nodes[i];
+        struct host host = {.destination = cluster_file->nodes[i].host};
         struct hive_address address;
-        size_t h = 0;
-        while (node->host && h < hosts.count && strcmp(hosts.items[h].destination, node->host) != 0)
-            h++;
-        if (!node->host || h < hosts.count || hive_address_parse(node->address, &address, NULL))
+        if (!host.destination || hive_address_parse(cluster_file->nodes[i].address, &address, NULL))
             continue;
-        hosts.items[h].destination = node->host;
-        snprintf(hosts.items[h].ip, sizeof hosts.items[h].ip, "%s", address.host);
-        hosts.count++;
+        snprintf(host.ip, sizeof host.ip, "%s", address.host);
+        add_host(&hosts, &host);
     }
+    for (size_t h = 0; h < connected->count; h++)
+        add_host(&hosts, &connected->items[h]);
     return hosts;
 }
 
@@ -222,14 +233,15 @@ static size_t last_number(const struct hive_cluster_file *cluster_file, enum hiv
     return last;
 }
 
-int layout_grow(const struct hive_cluster_file *cluster_file, struct ports *ports, enum hive_role role,
-                size_t count, struct hive_cluster_file_node *nodes, struct hive_error *error)
+int layout_grow(const struct hive_cluster_file *cluster_file, struct ports *ports,
+                const struct host_list *connected, enum hive_role role, size_t count,
+                struct hive_cluster_file_node *nodes, struct hive_error *error)
 {
     uint16_t first_port = first_port_of(cluster_file, role);
     if (!first_port)
         first_port = role == HIVE_ROLE_QUEEN ? QUEEN_PORT_DEFAULT : DRONE_PORT_DEFAULT;
     uint16_t *chosen = hive_calloc(count, sizeof *chosen);
-    struct host_list hosts = list_hosts(cluster_file);
+    struct host_list hosts = list_hosts(cluster_file, connected);
     struct hive_cluster_file all = *cluster_file; /* with the new nodes */
     all.nodes = hive_calloc(all.node_count + count, sizeof *all.nodes);
     memcpy(all.nodes, cluster_file->nodes, all.node_count * sizeof *all.nodes);

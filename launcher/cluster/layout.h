@@ -32,9 +32,11 @@ int layout_make(struct hive_cluster_file *cluster_file, struct ports *ports,
 int layout_resume(struct hive_cluster_file *cluster_file, struct ports *ports,
                   const struct layout_options *options, struct hive_error *error);
 
-/* Fills `nodes` with `count` further nodes of the role, and reserves the next free ports for them. */
-int layout_grow(const struct hive_cluster_file *cluster_file, struct ports *ports, enum hive_role role,
-                size_t count, struct hive_cluster_file_node *nodes, struct hive_error *error);
+/* Fills `nodes` with `count` further nodes of the role, and reserves the next free ports for them. On other
+ * hosts, they go to those that have nodes, or are `connected`. */
+int layout_grow(const struct hive_cluster_file *cluster_file, struct ports *ports,
+                const struct host_list *connected, enum hive_role role, size_t count,
+                struct hive_cluster_file_node *nodes, struct hive_error *error);
 
 /* The port that the node listens on. */
 uint16_t layout_port(const struct hive_cluster_file_node *node);

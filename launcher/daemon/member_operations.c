@@ -49,8 +49,10 @@ static int add_nodes(struct operation *operation, struct hive_error *error)
     struct nodes *nodes = operation->nodes;
     size_t count = (size_t)operation->request->count;
     struct hive_cluster_file_node *added = hive_calloc(count, sizeof *added);
-    int result = layout_grow(nodes->cluster_file, &nodes->cluster->ports, operation->request->role, count,
-                             added, error);
+    struct host_list connected = hosts_connected(nodes->hosts);
+    int result = layout_grow(nodes->cluster_file, &nodes->cluster->ports, &connected,
+                             operation->request->role, count, added, error);
+    host_list_finish(&connected);
     for (size_t n = 0; n < count && !result; n++) {
         result = hive_file_remove_tree(added[n].data_directory, error); /* of a removed node of that name */
         if (!result)
@@ -203,8 +205,7 @@ static void send_removal(struct operation *operation, const char *leader,
 }
 
 /* Adds a note to the answer that the removed node's data remains on its host. If the cluster keeps its data,
- * the note names the directory, since the launcher forgets a host together with its last node. An earlier
- * note is kept. */
+ * the note names the directory. An earlier note is kept. */
 static void note_remaining_data(struct operation *operation, const struct hive_cluster_file_node *node)
 {
     const struct hive_cluster_file *cluster_file = operation->nodes->cluster_file;
@@ -295,6 +296,7 @@ static void remove_member(struct operation *operation, size_t i, int64_t now_ms)
     const struct survey_node *leader = survey_leader(&operation->status);
     bool is_forced = operation->request->is_forced, is_late = now_ms >= operation->begun_ms + FORCE_AFTER_MS;
     if (leader && !(is_forced && is_late)) {
+        operation->leader_term = strcmp(leader->address, node->address) == 0 ? leader->health.term : 0;
         if (operation->nodes->sys->change)
             send_change(operation, leader->address, i);
         else
@@ -316,6 +318,37 @@ static void remove_member(struct operation *operation, size_t i, int64_t now_ms)
     }
 }
 
+/* Returns true if node `i` is a removed leader that may still be handing over. A leader confirms its own
+ * removal before it tells its successor to start an election, and that message would be lost with its
+ * process. */
+static bool is_handing_over(const struct operation *operation, size_t i, int64_t now_ms)
+{
+    const char *address = operation->nodes->cluster_file->nodes[i].address;
+    if (!operation->leader_term || operation->nodes->items[i]->plan.actual != RUN_RUNNING ||
+        now_ms >= operation->deadline_ms - NODES_GRACE_MS)
+        return false;
+    for (size_t n = 0; n < operation->status.count; n++) {
+        const struct survey_node *queen = operation->status.nodes[n];
+        bool has_given_up =
+            strcmp(queen->address, address) == 0 && queen->health.raft_state != HIVE_RAFT_LEADER;
+        if (queen->is_answered && (has_given_up || queen->health.term > operation->leader_term))
+            return false;
+    }
+    return true;
+}
+
+/* Starts a new survey of the queens, or schedules it if the last one is recent. */
+static void survey_again(struct operation *operation, int64_t now_ms)
+{
+    if (now_ms < operation->survey_due_ms) {
+        operation->due_ms = operation->survey_due_ms;
+        return;
+    }
+    survey_finish(&operation->status);
+    operation->status = cluster_status_start(operation->nodes->cluster_file, operation->nodes->client);
+    operation->survey_due_ms = now_ms + RETRY_MS;
+}
+
 /* Acts on the queens' answer to the removal of node `i`, once it has arrived: ends the node's process,
  * retries, or reports the failure. */
 static void await_removal(struct operation *operation, size_t i, int64_t now_ms)
@@ -325,7 +358,9 @@ static void await_removal(struct operation *operation, size_t i, int64_t now_ms)
     if (is_untold)
         operation->note =
             "no leader has confirmed it: if 'hive status' lists it as lost, use 'hive drones --forget'";
-    if (operation->removal_state == REMOVAL_DONE || is_untold)
+    if (operation->removal_state == REMOVAL_DONE && is_handing_over(operation, i, now_ms))
+        survey_again(operation, now_ms);
+    else if (operation->removal_state == REMOVAL_DONE || is_untold)
         end_process(operation, i);
     else if (operation->removal_state == REMOVAL_FAILED && operation->request->is_forced)
         retry_removal(operation, now_ms);

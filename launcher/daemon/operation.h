@@ -52,6 +52,10 @@ struct operation {
     /* If the removal has failed, the HTTP status for the answer and the reason. */
     unsigned removal_status;
     char removal_failure[HIVE_ERROR_BYTES];
+    /* If the queen to be removed is the leader: its term, and when to survey the queens next for its
+     * successor. Otherwise, both are 0. */
+    uint64_t leader_term;
+    int64_t survey_due_ms;
     /* The removed node as JSON, or NULL. The operation owns the text. */
     char *removed_json;
     /* A warning for the client, or NULL. */

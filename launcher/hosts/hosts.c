@@ -25,6 +25,7 @@
 #include "hive/memory.h"
 #include "hosts/host_names.h"
 #include "hosts/remote.h"
+#include "hosts/used_hosts.h"
 #include "options/words.h"
 #include "process/children.h"
 
@@ -131,6 +132,8 @@ void host_list_finish(struct host_list *list)
 
 struct connection {
     char *destination;
+    /* The address on which its nodes listen. */
+    char ip[HIVE_ADDRESS_BYTES];
     /* The control socket, through which other ssh processes share the connection. */
     char *socket;
     char *log_path;
@@ -258,7 +261,9 @@ int hosts_open(const struct hive_cluster_file *cluster_file, const char *hive, c
     char *authority = hive_cluster_file_path(cluster_file, HIVE_CLUSTER_AUTHORITY);
     unlink(authority); /* of a launcher that was killed */
     free(authority);
-    int result = pack(hosts, hive, backup, error);
+    int result = used_hosts_save(cluster_file, error);
+    if (!result)
+        result = pack(hosts, hive, backup, error);
     return result || is_insecure ? result : make_authority(hosts, error);
 }
 
@@ -364,8 +369,10 @@ char *hosts_directory(const struct hive_cluster_file *cluster_file, const char *
     return directory;
 }
 
-static struct connection *find_connection(struct hosts *hosts, const char *destination)
+static struct connection *find_connection(struct hosts *hosts, const struct hive_cluster_file_node *node)
 {
+    const char *destination = node->host;
+    struct hive_address address;
     for (size_t i = 0; i < hosts->count; i++)
         if (strcmp(hosts->items[i].destination, destination) == 0)
             return &hosts->items[i];
@@ -373,6 +380,8 @@ static struct connection *find_connection(struct hosts *hosts, const char *desti
     hosts->items = hive_realloc(hosts->items, hosts->count + 1, sizeof *hosts->items);
     struct connection *connection = &hosts->items[hosts->count++];
     *connection = (struct connection){.destination = hive_strdup(destination), .input = -1};
+    if (!hive_address_parse(node->address, &address, NULL))
+        snprintf(connection->ip, sizeof connection->ip, "%s", address.host);
     /* Short, and free of %: ssh expands the path, and appends 17 bytes to it. */
     connection->socket = hive_format("/proc/%d/fd/%d/h%zu", (int)getpid(), hosts->directory, hosts->count);
     connection->log_path = hive_format("%s/logs/host-%s", hosts->cluster_file->directory, safe);
@@ -495,7 +504,7 @@ static int write_order(const struct hosts *hosts, const char *path, const struct
 char **hosts_make_relay(struct hosts *hosts, const struct hive_cluster_file_node *node, const char *secret,
                         bool must_wipe, char *const *environment, char *const *argv, struct hive_error *error)
 {
-    struct connection *connection = find_connection(hosts, node->host);
+    struct connection *connection = find_connection(hosts, node);
     char *order = hive_format("%s/order", node->data_directory);
     struct words command = {0};
     int result = connection->ssh.pid ? 0 : connect_to_host(hosts, connection, error);
@@ -515,6 +524,20 @@ char **hosts_make_relay(struct hosts *hosts, const struct hive_cluster_file_node
 }
 
 /* ---- while they are connected ---- */
+
+struct host_list hosts_connected(const struct hosts *hosts)
+{
+    struct host_list list = {0};
+    for (size_t i = 0; hosts && i < hosts->count; i++) {
+        if (!hosts->items[i].ssh.pid)
+            continue;
+        list.items = hive_realloc(list.items, list.count + 1, sizeof *list.items);
+        struct host *host = &list.items[list.count++];
+        host->destination = hive_strdup(hosts->items[i].destination);
+        memcpy(host->ip, hosts->items[i].ip, sizeof host->ip);
+    }
+    return list;
+}
 
 /* The keeper prints the name of its file once the programs are unpacked. */
 static bool has_keeper_run(const struct connection *connection)

@@ -55,6 +55,9 @@ char **hosts_make_relay(struct hosts *hosts, const struct hive_cluster_file_node
                         bool must_wipe, char *const *environment, char *const *argv,
                         struct hive_error *error);
 
+/* Lists the hosts to which there is a connection. The caller finishes the list. */
+struct host_list hosts_connected(const struct hosts *hosts);
+
 /* Handles a status of waitpid, if it belongs to a process of this module. */
 void hosts_take_status(struct hosts *hosts, pid_t pid, int status);
 

@@ -22,6 +22,7 @@
 #include "hive/memory.h"
 #include "hive/terminal.h"
 #include "hosts/hosts.h"
+#include "hosts/used_hosts.h"
 #include "verbs/load_verb.h"
 #include "verbs/verbs.h"
 
@@ -438,15 +439,11 @@ static enum hive_exit confirm(const struct candidates *candidates)
 }
 
 /* Only a running launcher connects to the hosts, and they keep the data of a named cluster. */
-static void print_data_on_hosts(const struct hive_cluster_file *cluster_file)
+static void print_data_on_hosts(const struct hive_cluster_file *cluster_file,
+                                const struct hive_strings *hosts)
 {
-    for (size_t i = 0; cluster_file->keep && i < cluster_file->node_count; i++) {
-        const char *host = cluster_file->nodes[i].host;
-        bool is_new = host != NULL;
-        for (size_t j = 0; is_new && j < i; j++)
-            is_new = !cluster_file->nodes[j].host || strcmp(cluster_file->nodes[j].host, host) != 0;
-        if (!is_new)
-            continue;
+    for (size_t i = 0; cluster_file->keep && i < hosts->count; i++) {
+        const char *host = hosts->items[i];
         char *directory = hosts_directory(cluster_file, host);
         printf("its data remains on %s: delete ${XDG_STATE_HOME:-~/.local/state}/hive-hosts/%s\n", host,
                directory);
@@ -476,13 +473,16 @@ static enum hive_exit remove_all(const struct candidates *candidates)
     if (lock < 0)
         return hive_options_fail(HIVE_EXIT_FAILED, &error);
     for (size_t i = 0; i < candidates->count; i++) {
+        struct hive_strings hosts;
+        used_hosts_load(&candidates->items[i], &hosts); /* the list is removed with the cluster */
         print_linked_data(&candidates->items[i]);
         if (cluster_remove(&candidates->items[i], &error)) {
             status = hive_options_fail(HIVE_EXIT_FAILED, &error);
-            continue;
+        } else {
+            printf("removed %s (%s)\n", candidates->items[i].name, candidates->items[i].directory);
+            print_data_on_hosts(&candidates->items[i], &hosts);
         }
-        printf("removed %s (%s)\n", candidates->items[i].name, candidates->items[i].directory);
-        print_data_on_hosts(&candidates->items[i]);
+        hive_strings_finish(&hosts);
     }
     if (cluster_remove_fragments(&fragments, &error))
         status = hive_options_fail(HIVE_EXIT_FAILED, &error);

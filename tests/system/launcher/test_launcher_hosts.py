@@ -385,6 +385,25 @@ def test_the_data_of_a_removed_node_is_named_with_its_host(state, hosts):
     assert launcher.end() == 0
 
 
+def test_a_host_is_not_forgotten_with_its_last_node(state, hosts):
+    launcher = start(state, hosts, "--name", "lab", "--queens", "1")
+    assert "runs on other hosts" in state.order("lesson", "scheduler", "--cluster", "lab", status=6)
+
+    def hosts_of_drones():
+        return sorted(node["host"] for node in state.ledger("lab")["nodes"] if node["role"] == "drone")
+
+    state.order("remove", "d3")
+    state.order("add", "drone")
+    assert hosts_of_drones() == ["h1", "h2", "h3"]
+    hosts.disconnect("h3")
+    launcher.await_text("h3 .*the connection is lost")
+    state.order("remove", "d3")
+    state.order("add", "drone")
+    assert hosts_of_drones() == ["h1", "h1", "h2"], "a node that replaces one of a failed host does not go there"
+    assert launcher.end() == 0
+    assert sorted(re.findall(r"its data remains on (h\d)", state.order("prune", "lab", "--yes"))) == ["h1", "h2", "h3"]
+
+
 def test_hosts_can_be_named_in_a_file_with_their_addresses(state, hosts, tmp_path):
     file = tmp_path / "hosts.txt"
     other = hosts.ips[0].rsplit(".", 1)[0] + ".99"

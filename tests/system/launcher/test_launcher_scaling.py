@@ -172,6 +172,17 @@ def test_a_removed_leader_leaves_the_members_and_the_disk(state):
     assert launcher.end() == 0 and state.clusters() == []
 
 
+@pytest.mark.parametrize("slowly", [("slow", "10"), ("delay", "queens", "queens", "200ms")])
+def test_a_removed_leader_hands_over_although_its_messages_take_long(state, slowly):
+    start(state)
+    run(state, "put", "a", "1")
+    state.order(*slowly)
+    state.order("remove", "leader")
+    election = await_(lambda: (text := state.run("why").stdout) and "Election of term 1\n" not in text and "wins" in text and text,
+                      "the next election")  # fmt: skip
+    assert re.search("hands? over|handover", election), election
+
+
 def drone_names(state, key):
     return sorted(drone["name"] for drone in json.loads(run(state, "status", "--json"))[key])
 
