@@ -421,7 +421,7 @@ TEST(a_client_cannot_begin_with_a_long_message)
     assert_true(has_ended);
 }
 
-/* With TLS 1.3, a client without a certificate could stop a node for ever, with one empty record. */
+/* This test keeps TLS 1.3 off. */
 TEST(a_client_that_offers_a_newer_version_gets_tls_1_2)
 {
     int sockets[2], result;
