@@ -1,23 +1,18 @@
 /* hive apply and hive down. Each run compares the file with the tasks of the cluster, and keeps no state of
  * its own, so the next run finishes one that was interrupted.
  * runs.c describes what happens if several runs of apply overlap. */
+#include "cli/applications/apply.h"
+
 #include "base/json.h"
-#include "cli/applications/application.h"
-#include "cli/applications/runs.h"
-#include "cli/tasks/failure.h"
 #include "cli/tasks/file_differences.h"
 #include "cli/tasks/program.h"
 #include "cli/tasks/projects.h"
 #include "cli/tasks/released_forms.h"
-#include "cli/tasks/wait.h"
-#include "client/data_copy.h"
 #include "description/exec_spec.h"
 #include "hive/clock.h"
 #include "hive/memory.h"
 #include "hive/terminal.h"
 #include "state/tasks.h"
-
-enum action { KEEP, CREATE, UPDATE, REPLACE, STOP, LEAVE };
 
 static const struct {
     const char *name, *done, *planned;
@@ -28,34 +23,6 @@ static const struct {
     [REPLACE] = {"replace", "replaced", "would be replaced"},
     [STOP] = {"stop", "stopped", "would be stopped"},
     [LEAVE] = {"leave", "no longer in the file; --prune stops it", "no longer in the file; --prune stops it"},
-};
-
-/* What is to be done for the entry with the same index. */
-struct step {
-    enum action action;
-    cJSON *task, *differences; /* `task` is the existing task, or NULL for CREATE */
-    char id[HIVE_ID_BYTES];
-    int revision;
-    bool is_taken, is_ready;
-    bool has_ended; /* for hive down: the task and all that depend on it have ended */
-    /* The newest application_data_index() of the entry and of all that it depends on, also indirectly. */
-    int64_t data_index;
-};
-
-struct apply {
-    struct cli cli;
-    bool must_wait, is_dry, must_prune, is_check;
-    const char *file;
-    struct cli_wait wait;
-    struct application application;
-    struct step steps[APPLICATION_ENTRIES];
-    cJSON *others;  /* the unfinished tasks of the application that no step has */
-    cJSON *foreign; /* the listed tasks outside the application that publish ports */
-    int ports;      /* the ports that the cluster will publish after the steps checked so far */
-    struct apply_run run;
-    cJSON *report;
-    cJSON *data; /* the answer to GET /data, once an entry has needed it */
-    bool has_changed, has_shortfall;
 };
 
 const struct hive_option cli_apply_options[] = {
@@ -89,12 +56,6 @@ static bool is_independent(const cJSON *listed)
 {
     struct hive_task task = hive_task_of(listed);
     return *task.name && strcmp(task.kind, "text") != 0 && !task.is_instance && !task.is_run;
-}
-
-/* Returns true if a task or a request is a job that runs once, and not a service or schedule. */
-static bool runs_once(const cJSON *task)
-{
-    return !hive_json_has(task, "replicas") && !hive_json_has(task, "schedule");
 }
 
 /* Returns true if the entry is a service with `replicas: 0`. */
@@ -393,162 +354,6 @@ static void count_changes_left(struct apply *apply, size_t first)
     apply->run.report.has_changes_left = has_more;
 }
 
-/* ---- waiting ---- */
-
-static bool is_late(const struct apply *apply)
-{
-    return apply->wait.deadline_ms && hive_clock_monotonic_ms() >= apply->wait.deadline_ms;
-}
-
-/* Returns true if this run waits until the entry is up, or has succeeded. */
-static bool is_awaited(const struct apply *apply, const struct application_entry *entry)
-{
-    for (size_t i = 0; i < apply->application.count; i++)
-        if (application_depends_on(&apply->application.entries[i], entry->name))
-            return true;
-    return apply->must_wait;
-}
-
-/* Records for the next report the jobs that this run has started or kept, and whose end it has yet to see. */
-static void list_awaited_jobs(struct apply *apply)
-{
-    bool is_open[APPLICATION_ENTRIES];
-    for (size_t i = 0; i < apply->application.count; i++) {
-        const struct application_entry *entry = &apply->application.entries[i];
-        const struct step *step = &apply->steps[i];
-        struct hive_task task = hive_task_of(step->task);
-        bool has_ended = step->is_ready || (step->action == KEEP && hive_task_is_finished(&task));
-        is_open[i] = step->is_taken && !has_ended && runs_once(entry->request) && is_awaited(apply, entry);
-    }
-    run_set_jobs(&apply->run, is_open);
-}
-
-static enum hive_exit await_goal(struct apply *apply, struct cli_wait wait, const char *id)
-{
-    struct cli cli = apply->cli;
-    cli.json = false; /* the report is the only document */
-    wait.cli = &cli;
-    cli_wait_begin(&cli, &wait);
-    return cli_wait_for_goal(wait, id);
-}
-
-static enum hive_exit await_end(struct apply *apply, const struct step *step)
-{
-    struct cli_wait wait = apply->wait;
-    wait.goal = CLI_GOAL_ENDED;
-    return await_goal(apply, wait, step->id);
-}
-
-/* Waits until the service is up as the entry describes it. Fails with HIVE_EXIT_CONFLICT if another command
- * has changed its program or lowered its replicas, also if that was before this wait began. */
-static enum hive_exit await_service(struct apply *apply, const struct application_entry *entry,
-                                    const struct step *step)
-{
-    struct cli_wait wait = apply->wait;
-    wait.goal = CLI_GOAL_UP;
-    wait.revision = step->revision;
-    /* An earlier release may have stored the same files in another form. */
-    wait.update = step->action == KEEP ? step->task : entry->request;
-    wait.least_replicas = hive_json_find(entry->request, "replicas")->valueint;
-    return await_goal(apply, wait, step->id);
-}
-
-static enum hive_exit await_success(struct apply *apply, const char *name, const char *id)
-{
-    char explained[HIVE_ERROR_BYTES] = "";
-    struct cli cli = apply->cli;
-    enum hive_exit result = HIVE_EXIT_OK;
-    cli.is_patient = !apply->wait.deadline_ms;
-    for (int pause_ms = 0; !result; pause_ms = cli_longer_pause(pause_ms)) {
-        struct hive_task task;
-        cJSON *json;
-        cli_pause(pause_ms);
-        result = run_keep_alive(&cli);
-        if (result)
-            break;
-        result = cli_task_get(&cli, id, &task, &json);
-        if (result || hive_task_is(&task, "succeeded")) {
-            cJSON_Delete(json);
-            break;
-        }
-        if (hive_task_is_finished(&task) || (task.restart_at_ms && task.restarts >= HIVE_TASK_MANY_RESTARTS))
-            result = cli_fail(HIVE_EXIT_FAILED, "the job %s has not succeeded: %s; see 'hive logs %s'", name,
-                              *task.detail ? task.detail : task.state, id);
-        else if (is_late(apply))
-            result =
-                cli_fail(HIVE_EXIT_PENDING, "the job %s is not finished yet: see 'hive tasks %s'", name, id);
-        else if (pause_ms == cli_longer_pause(pause_ms))
-            cli_task_explain(&task, explained);
-        if (result == HIVE_EXIT_FAILED)
-            cli_failure_print_output(&cli, id);
-        cJSON_Delete(json);
-    }
-    return result;
-}
-
-static enum hive_exit await_entry(struct apply *apply, size_t index)
-{
-    const struct application_entry *entry = &apply->application.entries[index];
-    struct step *step = &apply->steps[index];
-    if (step->is_ready || apply->is_dry || hive_json_has(entry->request, "schedule"))
-        return HIVE_EXIT_OK;
-    run_advance_to(&apply->run, entry->name);
-    enum hive_exit result =
-        entry->is_service ? await_service(apply, entry, step) : await_success(apply, entry->name, step->id);
-    step->is_ready = !result;
-    if (!entry->is_service)
-        list_awaited_jobs(apply);
-    return result;
-}
-
-/* Waits until the drone with the job's data has reported its condition. */
-static enum hive_exit await_data(const struct apply *apply, const struct application_entry *job)
-{
-    struct cli cli = apply->cli;
-    enum hive_exit result = HIVE_EXIT_OK;
-    bool is_explained = false;
-    cli.is_patient = !apply->wait.deadline_ms;
-    for (int pause_ms = 0; !result; pause_ms = cli_longer_pause(pause_ms)) {
-        cli_pause(pause_ms);
-        run_keep_alive(&cli); /* it cannot fail, since all changes are made */
-        cJSON *data = application_list_data(&cli, apply->application.name, &result);
-        const char *fault =
-            application_data_fault(&apply->application, job, hive_json_find(data, "directories"));
-        if (result || !fault) {
-            cJSON_Delete(data);
-            break;
-        }
-        if (strcmp(fault, "unknown") != 0) {
-            result = cli_fail(HIVE_EXIT_INCOMPLETE,
-                              "%s is applied, but the data of its job %s is %s: see 'hive data'",
-                              apply->application.name, job->name, data_condition_words(fault, 0).text);
-        } else if (is_late(apply)) {
-            result = cli_fail(HIVE_EXIT_PENDING,
-                              "no drone has reported the data of the job %s yet: see 'hive data'", job->name);
-        } else if (!is_explained && pause_ms == cli_longer_pause(pause_ms)) {
-            cli_notice("%s is waiting for the drone with its data: see 'hive data'", job->name);
-            is_explained = true;
-        }
-        cJSON_Delete(data);
-    }
-    return result;
-}
-
-/* Waits for the condition of the data of the jobs that this run has not started, and fails if any is
- * unusable. Neither a schedule nor an unchanged job is started, so nothing else reveals that its data is
- * lost. */
-static enum hive_exit check_data_of_jobs(const struct apply *apply)
-{
-    enum hive_exit result = HIVE_EXIT_OK;
-    for (size_t i = 0; i < apply->application.count && !result; i++) {
-        const struct application_entry *entry = &apply->application.entries[i];
-        bool has_started = entry->is_service || (runs_once(entry->request) && apply->steps[i].action != KEEP);
-        if (!has_started && application_has_data(entry))
-            result = await_data(apply, entry);
-    }
-    return result;
-}
-
 /* ---- changes ---- */
 
 static void report(struct apply *apply, const char *name, const struct step *step)
@@ -611,7 +416,7 @@ static enum hive_exit stop(struct apply *apply, const char *name, struct step *s
     if (!result)
         result = begin_stop(apply, step);
     if (!result)
-        result = await_end(apply, step);
+        result = apply_await_end(apply, step);
     run_advance_to(&apply->run, ""); /* a pruned task, which holds `name`, may be freed next */
     return result;
 }
@@ -685,7 +490,7 @@ static enum hive_exit take_step(struct apply *apply, size_t index)
     enum hive_exit result = HIVE_EXIT_OK;
     for (size_t i = 0; i < index && !result && step->action != KEEP; i++)
         if (application_depends_on(entry, entries[i].name))
-            result = await_entry(apply, i);
+            result = apply_await_entry(apply, i);
     if (!result)
         run_advance_to(&apply->run, entry->name);
     if (!result && step->action != KEEP)
@@ -701,7 +506,7 @@ static enum hive_exit take_step(struct apply *apply, size_t index)
         count_changes_left(apply, index + 1);
     step->is_taken = !result;
     if (!entry->is_service)
-        list_awaited_jobs(apply);
+        apply_list_awaited_jobs(apply);
     if (!result)
         report(apply, entry->name, step);
     else if (result != HIVE_EXIT_CONFLICT) /* the file may be out of date then */
@@ -770,11 +575,11 @@ static enum hive_exit carry_out_plan(struct apply *apply)
     /* Old instances may still use what is pruned. */
     bool must_prune = apply->must_prune && apply->others->child;
     for (size_t i = 0; i < count && !result && (apply->must_wait || must_prune); i++)
-        result = await_entry(apply, i);
+        result = apply_await_entry(apply, i);
     if (!result)
         result = drop_others(apply, apply->must_prune ? STOP : LEAVE);
     if (!result && apply->must_wait && !apply->is_dry)
-        result = check_data_of_jobs(apply);
+        result = apply_check_data_of_jobs(apply);
     return result;
 }
 
@@ -882,7 +687,7 @@ static enum hive_exit find_ended(struct apply *apply, struct step *awaited)
         if (step->action != STOP || step->has_ended || (is_stuck ? step != awaited : is_listed[i]))
             continue;
         if (is_stuck || runs_once(step->task)) /* a job can be lost instead */
-            result = await_end(apply, step);
+            result = apply_await_end(apply, step);
         step->has_ended = !result;
     }
     return result;
