@@ -262,6 +262,25 @@ const struct hive_option cli_rollback_options[] = {
     CLI_OPTIONS,
 };
 
+/* Fails if the leader has already undone the service's last update. A rollback without --to would then go one
+ * revision further back than its user means, as in `hive update --wait || hive rollback`. */
+static enum hive_exit check_not_undone(const struct cli *cli, const char *id)
+{
+    const char *name = cli->arguments.items[0];
+    struct hive_task service;
+    cJSON *json;
+    enum hive_exit result = cli_task_get(cli, id, &service, &json);
+    int failed = cli_task_failed_revision(json);
+    if (!result && failed && !hive_task_is_finished(&service))
+        result =
+            cli_fail(HIVE_EXIT_CONFLICT,
+                     "the update of %s is already undone: revision %d has failed, and was rolled back to %d. "
+                     "To go further back, give --to with a revision that 'hive tasks %s' lists",
+                     name, failed, service.revision, name);
+    cJSON_Delete(json);
+    return result;
+}
+
 static int run_rollback(struct change *change)
 {
     struct cli *cli = &change->cli;
@@ -270,6 +289,8 @@ static int run_rollback(struct change *change)
     if (change->revision)
         snprintf(body, sizeof body, "{\"revision\":%" PRId64 "}", change->revision);
     enum hive_exit result = cli_task_find(cli, cli->arguments.items[0], false, id);
+    if (result == HIVE_EXIT_OK && !change->revision)
+        result = check_not_undone(cli, id);
     if (result == HIVE_EXIT_OK)
         change_service(cli, id, "/rollback", body, !change->wait, &wait.revision, &result);
     if (result == HIVE_EXIT_OK && !cli->json && !cli->quiet)

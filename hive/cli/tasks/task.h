@@ -24,6 +24,10 @@ enum hive_exit cli_task_get(const struct cli *cli, const char *id, struct hive_t
  * none to report. */
 bool cli_task_explain(const struct hive_task *task, char explained[HIVE_ERROR_BYTES]);
 
+/* Returns the revision that has failed if the last change of a service is the leader's own rollback, and
+ * otherwise 0. `service` is the answer to GET /tasks/ID. */
+int cli_task_failed_revision(const cJSON *service);
+
 /* Waits for the end of the task, and prints its output unless --json was given. INCOMPLETE: the drone has
  * dropped a part before it was read. Unless `*json` is NULL, it and `task` are the last state, for the caller
  * to release, also if the output could not be read. */

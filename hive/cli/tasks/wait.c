@@ -169,22 +169,10 @@ static bool is_replaced(const cJSON *service, const cJSON *update)
                           cJSON_GetObjectItemCaseSensitive(update, kind), true);
 }
 
-/* True if the last change of the service is the leader's rollback of this revision. */
-static bool has_failed(const cJSON *json, const struct hive_task *service, int revision)
-{
-    const cJSON *entry, *entries = cJSON_GetObjectItemCaseSensitive(json, "revisions");
-    cJSON_ArrayForEach(entry, entries) {
-        struct hive_task listed = hive_task_of(entry);
-        if (listed.revision == revision && service->rolled_back_from == revision)
-            return hive_task_is(&listed, "failed");
-    }
-    return false;
-}
-
 /* CONFLICT: another change has replaced the awaited one. After a failure, the wait is for the rollback. */
 static enum hive_exit follow_revision(struct cli_wait *wait, const cJSON *json, const struct hive_task *task)
 {
-    if (has_failed(json, task, wait->revision)) {
+    if (wait->revision && cli_task_failed_revision(json) == wait->revision) {
         if (!wait->has_failed) {
             cli_fail(HIVE_EXIT_FAILED, "%s: %s; returning to revision %d", cli_task_name(task), task->detail,
                      task->revision);

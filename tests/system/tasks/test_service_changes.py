@@ -62,6 +62,27 @@ def test_a_rollback_returns_to_the_previous_or_a_chosen_revision(cluster):
         assert [row.split()[2] for row in rows] == states
 
 
+@pytest.mark.slow
+def test_a_rollback_after_the_automatic_one_goes_further_back_only_on_request(cluster):
+    service, _ = start_service(cluster, "web", 1, "sleep", "601")
+    assert verb(cluster, "update", "--wait", "web", "--", "sleep", "602").returncode == 0
+    assert verb(cluster, "update", "--wait", "web", "--", "false").returncode == 1
+    refused = verb(cluster, "rollback", "web")
+    assert refused.returncode == 6 and b"already undone" in refused.stderr and b"--to" in refused.stderr, refused
+    assert cluster.task(service)["text"] == "sleep 602"
+    assert verb(cluster, "rollback", "web", "--to=1").returncode == 0
+    assert cluster.task(service)["text"] == "sleep 601"
+
+
+def test_two_rollbacks_by_hand_go_two_revisions_back(cluster):
+    service, _ = start_service(cluster, "web", 1, "sleep", "601")
+    for seconds in "602", "603":
+        assert verb(cluster, "update", "--wait", "web", "--", "sleep", seconds).returncode == 0
+    for text in "sleep 602", "sleep 601":
+        assert verb(cluster, "rollback", "--wait", "web").returncode == 0
+        assert cluster.task(service)["text"] == text
+
+
 def test_a_drain_without_room_stops_programs_only_by_force(cluster):
     service, mark = start_service(cluster, "web", 1, "--port", "http", "--", "sleep", "600")
     program, _ = run(cluster, "--restart", "always", "sleep", "600")
