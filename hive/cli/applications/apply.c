@@ -8,6 +8,7 @@
 #include "cli/tasks/program.h"
 #include "cli/tasks/projects.h"
 #include "cli/tasks/released_forms.h"
+#include "cli/tasks/strays.h"
 #include "description/exec_spec.h"
 #include "hive/clock.h"
 #include "hive/memory.h"
@@ -686,8 +687,11 @@ static enum hive_exit find_ended(struct apply *apply, struct step *awaited)
         struct step *step = &apply->steps[i];
         if (step->action != STOP || step->has_ended || (is_stuck ? step != awaited : is_listed[i]))
             continue;
+        struct hive_task task = hive_task_of(step->task);
         if (is_stuck || runs_once(step->task)) /* a job can be lost instead */
             result = apply_await_end(apply, step);
+        else
+            cli_strays_warn(&cli, &task);
         step->has_ended = !result;
     }
     return result;

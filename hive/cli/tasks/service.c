@@ -113,7 +113,7 @@ struct change {
 const struct hive_option cli_stop_options[] = {
     {WAIT_OPTION(
         "Wait until the programs have ended; it is no error if they already have. If a drone is lost "
-        "first, the exit status is 1 for a task, but 0 for a service")},
+        "first, the exit status is 1 for a task, but 0 for a service, with a warning that it may still run")},
     CLI_OPTIONS,
 };
 const struct hive_option cli_restart_options[] = {

@@ -6,6 +6,7 @@
 #include "base/json.h"
 #include "cli/applications/runs.h"
 #include "cli/tasks/failure.h"
+#include "cli/tasks/strays.h"
 #include "hive/clock.h"
 #include "hive/json.h"
 
@@ -223,6 +224,12 @@ static void warn_of_shortfall(const struct cli_wait *wait, const struct hive_tas
         *wait->has_shortfall = true;
 }
 
+/* Returns true if the goal is that no program of the task runs. */
+static bool is_about_stop(const struct cli_wait *wait)
+{
+    return wait->goal == CLI_GOAL_ENDED || (wait->goal == CLI_GOAL_SCALED && wait->replicas == 0);
+}
+
 enum hive_exit cli_wait_for_goal(struct cli_wait wait, const char *id)
 {
     const struct cli *cli = wait.cli;
@@ -255,6 +262,8 @@ enum hive_exit cli_wait_for_goal(struct cli_wait wait, const char *id)
             else
                 warn_of_shortfall(&wait, &task);
         }
+        if (is_over && result == HIVE_EXIT_OK && is_about_stop(&wait))
+            cli_strays_warn(cli, &task);
         if (*task.id)
             snprintf(name, sizeof name, "%s", cli_task_name(&task));
         cli_print_json_if(is_over && result == HIVE_EXIT_OK && cli->json && wait.goal != CLI_GOAL_ENDED,

@@ -235,6 +235,39 @@ def test_stop_with_wait_fails_for_a_task_that_was_lost(cluster):
     assert result.returncode == 1 and b"may still run: its drone was lost" in result.stderr
 
 
+@pytest.mark.parametrize("words", ["down FILE", "stop --wait db", "scale --wait db 0"])
+def test_a_stop_warns_if_an_instance_may_still_run_on_a_lost_drone(cluster, tmp_path, words):
+    file, mark = tmp_path / "hive.yaml", f"{os.getpid()}-{tmp_path.name}"
+    db = {"command": ["sleep", "600"], "data": True, "environment": {"MARK": mark}}
+    file.write_text(json.dumps({"name": "shop", "services": {"db": db}}))
+    assert verb(cluster, "apply", str(file)).returncode == 0
+    await_(lambda: json.loads(verb(cluster, "tasks", "db", "--json").stdout)["running"], "db runs")
+    cluster.drones[0].pause()
+    result = verb(cluster, *words.replace("FILE", str(file)).split())
+    still_runs = alive(mark)
+    cluster.drones[0].resume()
+    assert still_runs and result.returncode == 0 and result.stderr.count(b"warning: db may still run on") == 1, result
+    await_(lambda: not alive(mark), "the drone stops it, as the warning says")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("options", ["--replicas=1", "--restart=always"])
+def test_a_stop_warns_of_a_program_that_was_moved_from_a_lost_drone_until_that_returns(cluster, options):
+    task, mark = run(cluster, "--name=web", options, "sleep", "600")
+    await_(lambda: json.loads(verb(cluster, "tasks", "--json", "--state=running").stdout)["tasks"], "it runs")
+    first = set(alive(mark))
+    start_drone(cluster)
+    cluster.drones[0].pause()
+    await_(lambda: any(each["attempt"] == 2 for each in json.loads(verb(cluster, "tasks", "--json").stdout)["tasks"]), "it has moved")
+    result = verb(cluster, "stop", "--wait", task)
+    still_runs = first & set(alive(mark))
+    cluster.drones[0].resume()
+    assert still_runs and result.returncode == 0 and b"warning: web may still run on" in result.stderr, result
+    await_(lambda: not alive(mark), "the drone stops it")
+    cluster.await_drones()
+    assert verb(cluster, "stop", "--wait", task).stderr == b""
+
+
 def test_a_stop_that_goes_on_is_listed_and_not_reported_as_done(cluster):
     task, mark = start_stubborn(cluster, "--grace", "1h")
     cluster.await_task(run(cluster, "sleep", "600")[0], "running")
