@@ -144,7 +144,7 @@ const struct api_document api_documents[] = {
     {"ApplyRun", .fields =
                      "application text, run? int, phase text, names [text], jobs [text], prunes flag, "
                      "changed? flag, silent? flag, queued? ApplyScope, jobs_need? [text], changes_left? "
-                     "flag, stuck? flag, "
+                     "flag, stuck? flag, tentative? flag, "
                      "at_entry? text, file_digest? text, pid? int, client_host? text, pid_namespace? text"},
     {"ApplyScope", .fields = "names [text], prunes flag"},
     {"ApplyRuns", .fields = "run int, term int, complete flag, others [ApplyRun]"},
@@ -273,6 +273,7 @@ const struct api_meaning api_meanings[] = {
     {"queued", "What the run will take over once it has its turn"},
     {"jobs_need", "The services and jobs on which the awaited jobs depend"},
     {"changes_left", "The run has not made all its changes yet"},
+    {"tentative", "The run still checks whether its file can be applied, and displaces no other run"},
     {"stuck", "The run has made no progress for 10 s"},
     {"at_entry", "The service or job that the run is changing or awaiting"},
     {"file_digest", "Equal for runs whose files describe the same"},

@@ -111,7 +111,7 @@ def begin_slow_migration(user):
 def begin_waiting_apply(user):
     """Starts an apply that would replace the running migration, and waits until it names a command or has gone on."""
     job = user.shell.start("later", new_migration(user))
-    user.shell.repeat(f"grep -q \"'hive \" later.out || [ -e begun-{user.known.schema} ]")
+    user.shell.repeat(f"grep -q \"'hive stop \" later.out || [ -e begun-{user.known.schema} ]")
     user.known.running_version = user.known.version
     return job
 

@@ -28,8 +28,8 @@ static const struct {
 
 const struct hive_option cli_apply_options[] = {
     {"wait", 'w', HIVE_OPTION_FLAG, CLI_AT(apply, must_wait),
-     .help = "Wait until all services are up, and all jobs without a schedule have "
-             "succeeded. " CLI_WAIT_LIMIT_HELP},
+     .help = "Wait until all services are up, and all jobs without a schedule have succeeded. There is no "
+             "limit unless --timeout is given"},
     {"dry-run", 'n', HIVE_OPTION_FLAG, CLI_AT(apply, is_dry),
      .help = "Show the differences, and change nothing"},
     {"check", 0, HIVE_OPTION_FLAG, CLI_AT(apply, is_check),
@@ -38,7 +38,15 @@ const struct hive_option cli_apply_options[] = {
      .help = "Stop the services and jobs of the application that are no longer in the file; data is kept"},
     {"file", 'f', HIVE_OPTION_STRING, CLI_AT(apply, file), .argument = "FILE", .completion = "file",
      .is_selector = true, .help = "The same as the argument"},
-    CLI_OPTIONS,
+    CLI_TARGET_OPTIONS,
+    {"timeout", 0, HIVE_OPTION_MS, CLI_AT(cli, timeout_ms), .argument = "TIME", .group = "Cluster", .min = 1,
+     .max = 24 * 3600 * 1000,
+     .help = "How long to keep trying without a leader or an answer (10s). If it is given, it also limits "
+             "the wait for services and jobs: after that time, the exit status is 9. The wait behind an "
+             "earlier deploy that advances does not count"},
+    CLI_JSON_OPTION,
+    CLI_QUIET_OPTION,
+    {0},
 };
 
 const struct hive_option cli_down_options[] = {
@@ -57,12 +65,6 @@ static bool is_independent(const cJSON *listed)
 {
     struct hive_task task = hive_task_of(listed);
     return *task.name && strcmp(task.kind, "text") != 0 && !task.is_instance && !task.is_run;
-}
-
-/* Returns true if the entry is a service with `replicas: 0`. */
-static bool wants_no_instances(const struct application_entry *entry)
-{
-    return entry->is_service && hive_json_find(entry->request, "replicas")->valueint == 0;
 }
 
 /* Fetches the whole document of a listed task into `*task`, which the caller deletes. Sets `*task` to NULL if
@@ -329,21 +331,16 @@ static enum hive_exit check_unchanged(struct apply *apply, const char *name, con
     return result;
 }
 
-/* Sets `*is_harmful` if the plan could end a running job for which an earlier run is waiting. */
-static enum hive_exit check_jobs_of_others(const struct apply *apply, bool *is_harmful)
+/* Passes the names of the services and jobs that the plan changes or stops to the run. */
+static void list_changes(struct apply *apply)
 {
-    enum hive_exit result = HIVE_EXIT_OK;
-    *is_harmful = false;
-    if (run_find_predecessors(&apply->run) == RUN_IS_FIRST)
-        return result;
-    cJSON *tasks = cli_task_unfinished(&apply->cli, &result);
+    cJSON *names = cJSON_CreateArray();
     for (size_t i = 0; i < apply->application.count; i++)
         if (apply->steps[i].action != KEEP)
-            *is_harmful |= run_must_spare(&apply->run, tasks, apply->application.entries[i].name);
+            cJSON_AddItemToArray(names, cJSON_CreateString(apply->application.entries[i].name));
     for (const cJSON *task = apply->others->child; task && apply->must_prune; task = task->next)
-        *is_harmful |= run_must_spare(&apply->run, tasks, hive_task_of(task).name);
-    cJSON_Delete(tasks);
-    return result;
+        cJSON_AddItemToArray(names, cJSON_CreateString(hive_task_of(task).name));
+    run_set_changes(&apply->run, names);
 }
 
 /* Records for the next report whether the steps from `first` on, or the pruning, still change something. */
@@ -422,6 +419,23 @@ static enum hive_exit stop(struct apply *apply, const char *name, struct step *s
     return result;
 }
 
+/* Stops the existing task of a step. Prints a notice if that has cut a job short, since the job may have left
+ * its work half done. The job may also have ended by itself since the plan was made, or never have begun. */
+static enum hive_exit stop_existing(struct apply *apply, const char *name, struct step *step)
+{
+    struct hive_task job = hive_task_of(step->task);
+    bool is_unfinished_job = runs_once(step->task) && !hive_task_is_finished(&job);
+    enum hive_exit result = stop(apply, name, step);
+    if (result || !is_unfinished_job)
+        return result;
+    cJSON *json;
+    result = cli_task_get(&apply->cli, step->id, &job, &json);
+    if (hive_task_is(&job, "stopped") && job.assigned_at_ms && job.started_at_ms)
+        cli_notice("warning: the job %s was stopped before its end: see 'hive logs %s'", name, step->id);
+    cJSON_Delete(json);
+    return result;
+}
+
 static enum hive_exit send_files(const struct apply *apply, const struct application_entry *entry,
                                  const struct step *step)
 {
@@ -436,7 +450,7 @@ static enum hive_exit change(struct apply *apply, const struct application_entry
     bool is_update = step->action == UPDATE;
     bool keeps_instances = is_update && replicas &&
                            cJSON_Compare(application_program(step->task), application_program(request), true);
-    enum hive_exit result = step->action == REPLACE ? stop(apply, entry->name, step) : HIVE_EXIT_OK;
+    enum hive_exit result = step->action == REPLACE ? stop_existing(apply, entry->name, step) : HIVE_EXIT_OK;
     if (!result && !keeps_instances) /* the cluster may have freed the files during a long wait */
         result = send_files(apply, entry, step);
     if (!result)
@@ -561,6 +575,8 @@ static enum hive_exit make_plan(struct apply *apply)
         result = check_ports(apply, i);
     for (size_t i = 0; i < count && !result; i++)
         result = check_ports_of_cluster(apply, i);
+    if (!result && !apply->is_dry)
+        list_changes(apply);
     return result;
 }
 
@@ -579,9 +595,11 @@ static enum hive_exit carry_out_plan(struct apply *apply)
         result = apply_await_entry(apply, i);
     if (!result)
         result = drop_others(apply, apply->must_prune ? STOP : LEAVE);
-    if (!result && apply->must_wait && !apply->is_dry)
-        result = apply_check_data_of_jobs(apply);
-    return result;
+    if (result || !apply->must_wait || apply->is_dry)
+        return result;
+    apply->run.report.has_changes_left = false; /* the pruning is done, too */
+    result = apply_check_data_of_jobs(apply);
+    return result ? result : apply_check_services_again(apply);
 }
 
 /* Waits for the turn of this run, and makes a plan that ends no job for which an earlier run is waiting. The
@@ -597,7 +615,7 @@ static enum hive_exit plan_in_turn(struct apply *apply)
         if (!result)
             result = make_plan(apply);
         if (!result)
-            result = check_jobs_of_others(apply, &apply->run.has_harmful_plan);
+            result = run_judge_plan(&apply->run, &apply->cli);
         if (result || !apply->run.has_harmful_plan)
             return result;
         if (is_past_timeout)
@@ -607,12 +625,13 @@ static enum hive_exit plan_in_turn(struct apply *apply)
 }
 
 /* Begins the run, and makes its plan. Behind another run, it first makes a trial plan: a file that cannot be
- * applied must not displace a slow deploy, and a repetition without changes needs no turn. */
+ * applied must not displace a slow deploy, and a repetition without changes needs no turn. A new leader may
+ * not know of the other run yet. */
 static enum hive_exit begin_run(struct apply *apply)
 {
     enum hive_exit result = run_begin(&apply->run, &apply->cli, &apply->application, apply->must_prune);
     enum run_predecessors predecessors = run_find_predecessors(&apply->run);
-    if (!result && predecessors != RUN_IS_FIRST)
+    if (!result && (predecessors != RUN_IS_FIRST || !run_knows_all_others(&apply->run)))
         result = make_plan(apply);
     if (result)
         return result;
@@ -621,9 +640,16 @@ static enum hive_exit begin_run(struct apply *apply)
     return apply->run.report.has_changes_left ? plan_in_turn(apply) : HIVE_EXIT_OK;
 }
 
+static bool has_shortfall(const struct apply *apply)
+{
+    for (size_t i = 0; i < apply->application.count; i++)
+        if (apply->steps[i].has_shortfall)
+            return true;
+    return false;
+}
+
 static enum hive_exit bring_up(struct apply *apply)
 {
-    apply->wait.has_shortfall = &apply->has_shortfall;
     apply->cli.run = apply->is_dry ? NULL : &apply->run;
     enum hive_exit result = apply->is_dry ? make_plan(apply) : begin_run(apply);
     if (!result)
@@ -631,7 +657,7 @@ static enum hive_exit bring_up(struct apply *apply)
     run_finish(&apply->run, &apply->cli, result);
     if (!result && apply->must_wait && !apply->is_dry && !apply->cli.json)
         printf("%s %s\n", apply->application.name,
-               apply->has_shortfall ? "runs, but not as wanted: see 'hive apps'" : "is ready");
+               has_shortfall(apply) ? "runs, but not as wanted: see 'hive apps'" : "is ready");
     return result;
 }
 

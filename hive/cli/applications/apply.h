@@ -17,7 +17,8 @@ struct step {
     char id[HIVE_ID_BYTES];
     int revision;
     bool is_taken, is_ready;
-    bool has_ended; /* for hive down: the task and all that depend on it have ended */
+    bool has_shortfall; /* the service was up, but not as wanted, and a warning was printed */
+    bool has_ended;     /* for hive down: the task and all that depend on it have ended */
     /* The newest application_data_index() of the entry and of all that it depends on, also indirectly. */
     int64_t data_index;
 };
@@ -35,13 +36,19 @@ struct apply {
     struct apply_run run;
     cJSON *report;
     cJSON *data; /* the answer to GET /data, once an entry has needed it */
-    bool has_changed, has_shortfall;
+    bool has_changed;
 };
 
 /* Returns true if a task or a request is a job that runs once, and not a service or schedule. */
 static inline bool runs_once(const cJSON *task)
 {
     return !hive_json_has(task, "replicas") && !hive_json_has(task, "schedule");
+}
+
+/* Returns true if the entry is a service with `replicas: 0`. */
+static inline bool wants_no_instances(const struct application_entry *entry)
+{
+    return entry->is_service && hive_json_find(entry->request, "replicas")->valueint == 0;
 }
 
 /* Records for the next report the jobs that this run has started or kept, and whose end it has yet to see. */
@@ -51,6 +58,9 @@ void apply_list_awaited_jobs(struct apply *apply);
 enum hive_exit apply_await_end(struct apply *apply, const struct step *step);
 /* Waits until the service of entry `index` is up, or its job has succeeded, unless the run has seen that. */
 enum hive_exit apply_await_entry(struct apply *apply, size_t index);
+/* Looks once more at the services that the run has seen up, and waits again for those that are no longer up.
+ * A service that another command has changed since is left out. */
+enum hive_exit apply_check_services_again(struct apply *apply);
 /* Waits for the condition of the data of the jobs that this run has not started, and fails if any is
  * unusable. Neither a schedule nor an unchanged job is started, so nothing else reveals that its data is
  * lost. */

@@ -1,4 +1,8 @@
-/* Waits until the services of an application are up as its file describes them, and its jobs have succeeded. */
+/* Waits until the services of an application are up as its file describes them, and its jobs have succeeded.
+ *
+ * A run waits for one entry at a time, while the others can change. A service that was up can fail, so the run
+ * looks at all services once more at its end. And a later run can replace a service while this run waits for a
+ * long job, so that wait also records which services are up. */
 #include "cli/applications/apply.h"
 #include "cli/tasks/failure.h"
 #include "client/data_copy.h"
@@ -47,16 +51,77 @@ enum hive_exit apply_await_end(struct apply *apply, const struct step *step)
     return await_goal(apply, wait, step->id);
 }
 
+/* Returns the request or task that has the program which the run wants for this service. An earlier release
+ * may have stored the same files in another form, so an unchanged service is compared with itself. */
+static const cJSON *find_wanted(const struct application_entry *entry, const struct step *step)
+{
+    return step->action == KEEP ? step->task : entry->request;
+}
+
+/* What one look at the service of an entry shows. */
+enum sight {
+    SIGHT_UNKNOWN,   /* no leader has answered */
+    SIGHT_CHANGED,   /* the service was stopped, or has another program or number of replicas */
+    SIGHT_UNSETTLED, /* only a wait can judge the service */
+    SIGHT_UP,        /* the service is up, and has no fault that this run has yet to report */
+};
+
+static enum sight judge_sight(const struct application_entry *entry, const struct step *step,
+                              const cJSON *json)
+{
+    struct hive_task service = hive_task_of(json);
+    bool has_program =
+        cJSON_Compare(application_program(json), application_program(find_wanted(entry, step)), true);
+    bool has_replicas = service.replicas == hive_json_find(entry->request, "replicas")->valueint;
+    if (hive_task_is_finished(&service) || !has_program || !has_replicas)
+        return SIGHT_CHANGED;
+    bool has_new_fault = *service.obstacle || (*service.shortfall && !step->has_shortfall);
+    return strcmp(service.phase, "steady") == 0 && !has_new_fault ? SIGHT_UP : SIGHT_UNSETTLED;
+}
+
+/* Requests the service of entry `index` once, and returns what it shows. Sets `*revision` to the service's
+ * present revision, unless `revision` is NULL or no leader has answered. */
+static enum sight look_at_service(const struct apply *apply, size_t index, int *revision)
+{
+    const struct step *step = &apply->steps[index];
+    struct cli cli = apply->cli;
+    struct hive_task service;
+    cJSON *json;
+    enum sight sight = SIGHT_UNKNOWN;
+    cli_wait_begin(&cli, &apply->wait);
+    if (cli_task_get(&cli, step->id, &service, &json) == HIVE_EXIT_OK)
+        sight = judge_sight(&apply->application.entries[index], step, json);
+    if (sight != SIGHT_UNKNOWN && revision)
+        *revision = service.revision;
+    cJSON_Delete(json);
+    return sight;
+}
+
+/* Records which services are up, without waiting for any. It does nothing while the run has changes left,
+ * since a later run then waits for this one. */
+static void record_services_that_are_up(struct apply *apply)
+{
+    for (size_t i = 0; i < apply->application.count && !apply->run.report.has_changes_left; i++) {
+        struct step *step = &apply->steps[i];
+        if (!apply->application.entries[i].is_service || step->is_ready)
+            continue;
+        enum sight sight = look_at_service(apply, i, NULL);
+        if (sight == SIGHT_UNKNOWN)
+            return;
+        step->is_ready = sight == SIGHT_UP;
+    }
+}
+
 /* Waits until the service is up as the entry describes it. Fails with HIVE_EXIT_CONFLICT if another command
  * has changed its program or lowered its replicas, also if that was before this wait began. */
 static enum hive_exit await_service(struct apply *apply, const struct application_entry *entry,
-                                    const struct step *step)
+                                    struct step *step)
 {
     struct cli_wait wait = apply->wait;
     wait.goal = CLI_GOAL_UP;
+    wait.has_shortfall = &step->has_shortfall;
     wait.revision = step->revision;
-    /* An earlier release may have stored the same files in another form. */
-    wait.update = step->action == KEEP ? step->task : entry->request;
+    wait.update = find_wanted(entry, step);
     wait.least_replicas = hive_json_find(entry->request, "replicas")->valueint;
     return await_goal(apply, wait, step->id);
 }
@@ -89,6 +154,8 @@ static enum hive_exit await_success(struct apply *apply, const char *name, const
             cli_task_explain(&task, explained);
         if (result == HIVE_EXIT_FAILED)
             cli_failure_print_output(&cli, id);
+        if (!result && pause_ms == cli_longer_pause(pause_ms))
+            record_services_that_are_up(apply);
         cJSON_Delete(json);
     }
     return result;
@@ -106,6 +173,21 @@ enum hive_exit apply_await_entry(struct apply *apply, size_t index)
     step->is_ready = !result;
     if (!entry->is_service)
         apply_list_awaited_jobs(apply);
+    return result;
+}
+
+enum hive_exit apply_check_services_again(struct apply *apply)
+{
+    enum hive_exit result = HIVE_EXIT_OK;
+    for (size_t i = 0; i < apply->application.count && !result; i++) {
+        const struct application_entry *entry = &apply->application.entries[i];
+        struct step *step = &apply->steps[i];
+        if (!entry->is_service || wants_no_instances(entry))
+            continue;
+        enum sight sight = look_at_service(apply, i, &step->revision);
+        step->is_ready = sight == SIGHT_UP || sight == SIGHT_CHANGED;
+        result = apply_await_entry(apply, i);
+    }
     return result;
 }
 

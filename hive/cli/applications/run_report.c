@@ -56,6 +56,7 @@ void run_report_init(struct run_report *report, const struct cli *cli, const str
                                   .needs = cJSON_CreateArray(),
                                   .prunes = prunes,
                                   .is_queued = true,
+                                  .is_tentative = true,
                                   .has_changes_left = true,
                                   .entry = ""};
     for (size_t i = 0; i < application->count; i++)
@@ -99,6 +100,8 @@ char *run_report_print(const struct run_report *report, const char *application)
     cJSON_AddBoolToObject(scope, "prunes", report->prunes);
     cJSON_AddItemToObject(json, "jobs", cJSON_Duplicate(report->jobs, true));
     cJSON_AddItemToObject(json, "jobs_need", cJSON_Duplicate(report->needs, true));
+    if (report->is_tentative)
+        cJSON_AddTrueToObject(json, "tentative");
     if (report->has_changed)
         cJSON_AddTrueToObject(json, "changed");
     cJSON_AddBoolToObject(json, "changes_left", report->has_changes_left);
@@ -145,6 +148,7 @@ struct run_report run_report_read(const cJSON *json)
         .needs = cJSON_GetObjectItemCaseSensitive(json, "jobs_need"),
         .prunes = is_set(scope, "prunes"),
         .is_queued = queued,
+        .is_tentative = is_set(json, "tentative"),
         .has_changed = is_set(json, "changed"),
         .has_changes_left = is_set(json, "changes_left"),
         .is_stuck = is_set(json, "stuck"),

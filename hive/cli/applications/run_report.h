@@ -25,6 +25,8 @@ struct run_report {
     bool prunes;
     /* The run still waits for its turn, and so has taken nothing over. */
     bool is_queued;
+    /* The run has not asked for its turn yet, and its file may still be refused. */
+    bool is_tentative;
     bool has_changed, has_changes_left;
     /* The run has made no progress for a while. */
     bool is_stuck;

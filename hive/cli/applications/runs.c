@@ -7,11 +7,13 @@
  * or of which one prunes, follow these rules:
  *
  * - A run is queued while an earlier run advances. A run is stuck after PATIENCE_MS without progress. Waiting
- *   for a running job counts as progress, and so does waiting for a program that uses its grace period.
- * - A run is also queued while an earlier run has a running job that the later run could end, by changing the
- *   job or what the job depends on. The earlier run is not stuck meanwhile.
- * - A stuck run that has changes left ends as soon as a run with another file is queued. One that has made
- *   all its changes only keeps watching, and fails if the later run replaces what it has not seen up yet.
+ *   for a program that uses its grace period counts as progress. While the run has changes left, so does a
+ *   running job that it waits for now, or that a later run could end.
+ * - A run is also queued while its plan would end a running job of an earlier run, by changing the job or
+ *   what the job depends on.
+ * - A stuck run that has changes left ends as soon as a run with another file is queued, and has found that
+ *   its file can be applied. One that has made all its changes only keeps watching, and fails if the later
+ *   run replaces what it has not seen up yet.
  * - The same file repairs nothing, so it is queued for as long as both runs have changes to make.
  * - A run changes nothing after a later one has begun. That happens if the earlier run was suspended, if the
  *   later run has reached its timeout behind a job, or if either is a client of 1.5.0.
@@ -76,7 +78,7 @@ static bool has_same_file(const struct apply_run *run, const struct run_report *
 enum successor { NO_SUCCESSOR, SUCCESSOR_IS_QUEUED, SUCCESSOR_HAS_BEGUN, SUCCESSOR_HAS_ACTED };
 
 /* Returns how far the later runs have come. A run that has failed before its first change does not count, nor
- * does a queued run of the same file. */
+ * does a queued run of the same file, or one whose file may yet be refused. */
 static enum successor find_successor(const struct apply_run *run)
 {
     enum successor found = run->was_overtaken ? SUCCESSOR_HAS_ACTED : NO_SUCCESSOR;
@@ -86,7 +88,7 @@ static enum successor find_successor(const struct apply_run *run)
             continue;
         if (other.has_changed || other.phase == RUN_DONE)
             return SUCCESSOR_HAS_ACTED;
-        if (other.phase != RUN_FAILED)
+        if (other.phase != RUN_FAILED && !other.is_tentative)
             found = MAX(found, other.is_queued ? SUCCESSOR_IS_QUEUED : SUCCESSOR_HAS_BEGUN);
     }
     return found;
@@ -107,6 +109,11 @@ enum run_predecessors run_find_predecessors(const struct apply_run *run)
     for (const cJSON *position = NULL; next_earlier(run, &position, &other);)
         found = MAX(found, has_same_file(run, &other) ? RUN_FOLLOWS_SAME_FILE : RUN_FOLLOWS_OTHER_FILE);
     return found;
+}
+
+bool run_knows_all_others(const struct apply_run *run)
+{
+    return !cJSON_IsFalse(hive_json_find(run->answer, "complete"));
 }
 
 /* Finds the next task of the application after `*position` in the listing `tasks`, as next_other does. */
@@ -148,14 +155,15 @@ static bool is_busy(const struct apply_run *run, const cJSON *tasks)
         bool is_awaited_now = strcmp(task.name, run->report.entry) == 0;
         if (is_awaited_now && task.is_stopping && !task.is_unreachable)
             return true;
-        if (is_running_job_of(&run->report, &task) && (is_awaited_now || is_endangered(run, task.name)))
+        if (run->report.has_changes_left && is_running_job_of(&run->report, &task) &&
+            (is_awaited_now || is_endangered(run, task.name)))
             return true;
     }
     return false;
 }
 
 /* Returns the running job among the unfinished `tasks` that the `earlier` run awaits right now, or that this
- * run could end. Returns NULL if there is none. */
+ * run's file could end. Returns NULL if there is none. */
 static const cJSON *find_job_of(const struct apply_run *run, const struct run_report *earlier,
                                 const cJSON *tasks)
 {
@@ -167,16 +175,37 @@ static const cJSON *find_job_of(const struct apply_run *run, const struct run_re
     return NULL;
 }
 
-bool run_must_spare(const struct apply_run *run, const cJSON *tasks, const char *name)
+/* Returns a running job of the `earlier` run among the unfinished `tasks` that the last plan of this run would
+ * end. Returns NULL if there is none. */
+static const cJSON *find_harmed_job(const struct apply_run *run, const struct run_report *earlier,
+                                    const cJSON *tasks)
 {
-    struct run_report other;
+    const struct run_report plan = {.names = run->changes};
     struct hive_task task;
-    for (const cJSON *earlier = NULL; next_earlier(run, &earlier, &other);)
-        for (const cJSON *position = NULL; next_task(run, tasks, &position, &task);)
-            if (is_running_job_of(&other, &task) &&
-                (strcmp(task.name, name) == 0 || json_list_has(other.needs, name)))
-                return true;
-    return false;
+    for (const cJSON *position = NULL; next_task(run, tasks, &position, &task);)
+        if (is_running_job_of(earlier, &task) && may_end_job(&plan, earlier, task.name))
+            return position;
+    return NULL;
+}
+
+void run_set_changes(struct apply_run *run, cJSON *names)
+{
+    cJSON_Delete(run->changes);
+    run->changes = names;
+}
+
+enum hive_exit run_judge_plan(struct apply_run *run, const struct cli *cli)
+{
+    enum hive_exit result = HIVE_EXIT_OK;
+    struct run_report other;
+    run->has_harmful_plan = false;
+    if (run_find_predecessors(run) == RUN_IS_FIRST)
+        return result;
+    cJSON *tasks = cli_task_unfinished(cli, &result);
+    for (const cJSON *position = NULL; next_earlier(run, &position, &other);)
+        run->has_harmful_plan |= find_harmed_job(run, &other, tasks) != NULL;
+    cJSON_Delete(tasks);
+    return result;
 }
 
 /* ---- reports ---- */
@@ -325,52 +354,44 @@ enum hive_exit run_keep_alive(const struct cli *cli)
 
 /* ---- the queue ---- */
 
-/* The wait of a run for its turn. The times are those of the run's own clock. */
-struct queue {
-    int64_t began_ms;
-    /* The last time at which the leader knew all runs, or at least one that holds this run up. */
-    int64_t informed_ms;
-    /* The last time at which the wait was sure to end by itself. */
-    int64_t bounded_ms;
-    /* The last reason that was printed; owned. */
-    char *reason;
-};
-
 /* The earlier run that holds a queued run up. */
 struct obstacle {
     bool exists;
     struct run_report run;
     /* A running job for which that run waits, or NULL. It belongs to a listing of tasks. */
     const cJSON *job;
+    /* False if the queued run will get its turn beside the job, so that nobody needs to stop the job. */
+    bool lasts_as_long_as_job;
 };
 
-/* Returns true if the report of an earlier run holds this run up, whatever its tasks are doing. */
-static bool is_ahead(const struct apply_run *run, const struct queue *queue, const struct run_report *earlier)
+/* Returns true if the `earlier` run holds this run up, unless this run's plan is harmful. `job` is the result
+ * of find_job_of(). */
+static bool is_ahead(const struct apply_run *run, const struct run_report *earlier, const cJSON *job)
 {
-    if (!*earlier->file_digest) /* a client of 1.5.0 may have been stuck since this run began */
-        return run->clock_ms - queue->began_ms < PATIENCE_MS;
+    /* A client of 1.5.0 may have changes left behind its job, or may have been stuck since this run began. */
+    if (!*earlier->file_digest)
+        return job || run->clock_ms < PATIENCE_MS;
     return earlier->has_changes_left || (!earlier->is_stuck && !has_same_file(run, earlier));
 }
 
 /* Returns the first of the earlier runs that hold this run up. `tasks` lists the unfinished tasks. */
-static struct obstacle find_obstacle(const struct apply_run *run, const struct queue *queue,
-                                     const cJSON *tasks)
+static struct obstacle find_obstacle(const struct apply_run *run, const cJSON *tasks)
 {
     struct obstacle first = {0};
     struct run_report other;
     for (const cJSON *position = NULL; next_earlier(run, &position, &other);) {
-        const cJSON *job = find_job_of(run, &other, tasks);
-        /* The same file changes nothing that the job needs, unless another command has changed it since. */
-        bool could_end_job = job && (run->has_harmful_plan || !has_same_file(run, &other));
-        bool holds_up = is_ahead(run, queue, &other) || could_end_job;
-        if (holds_up && (!first.exists || other.number < first.run.number))
-            first = (struct obstacle){.exists = true, .run = other, .job = job};
+        const cJSON *job = find_job_of(run, &other, tasks), *harmed = find_harmed_job(run, &other, tasks);
+        bool holds_up = is_ahead(run, &other, job) || (harmed && run->has_harmful_plan);
+        if (!holds_up || (first.exists && first.run.number < other.number))
+            continue;
+        first = (struct obstacle){.exists = true, .run = other, .job = harmed ? harmed : job};
+        first.lasts_as_long_as_job = harmed || (job && (other.has_changes_left || !*other.file_digest));
     }
     return first;
 }
 
 /* Prints the reason for the wait unless it is the same as before. Takes ownership of `reason`. */
-static void explain(struct queue *queue, char *reason)
+static void explain(struct run_queue *queue, char *reason)
 {
     if (!queue->reason || strcmp(reason, queue->reason) != 0)
         cli_notice("%s", reason);
@@ -385,7 +406,7 @@ static char *describe(const struct apply_run *run, const struct obstacle *obstac
     struct hive_task job = hive_task_of(obstacle->job);
     const struct run_report *earlier = &obstacle->run;
     struct hive_buffer text = {0};
-    if (obstacle->job)
+    if (obstacle->lasts_as_long_as_job)
         return hive_format("waiting for the running job %s of an earlier apply: 'hive stop %s' ends it now",
                            job.name, job.id);
     hive_buffer_format(&text, "waiting for an earlier apply of %s", run->application->name);
@@ -394,6 +415,7 @@ static char *describe(const struct apply_run *run, const struct obstacle *obstac
     hive_buffer_append_text(&text, ": to stop that deploy instead, interrupt its command");
     if (earlier->pid)
         hive_buffer_format(&text, " (process %" PRId64 " on %s)", earlier->pid, earlier->host);
+    hive_buffer_append_text(&text, "; 'hive rollback SERVICE' undoes a bad release at once");
     return hive_buffer_take(&text);
 }
 
@@ -401,13 +423,13 @@ enum turn { TURN_IS_LATER, TURN_HAS_COME, TURN_IS_FORCED, TURN_IS_MISSED };
 
 /* Decides by the leader's last answer whether the run goes on, and prints what it waits for. `limit_ms`
  * limits the waits that need not end: for a job, and for a run of the same file. It is 0 for no limit. */
-static enum turn judge_turn(struct apply_run *run, struct queue *queue, const cJSON *tasks, int64_t limit_ms)
+static enum turn judge_turn(struct apply_run *run, const cJSON *tasks, int64_t limit_ms)
 {
-    struct obstacle obstacle = find_obstacle(run, queue, tasks);
+    struct run_queue *queue = &run->queue;
+    struct obstacle obstacle = find_obstacle(run, tasks);
     bool is_repetition = obstacle.exists && has_same_file(run, &obstacle.run);
     if (!obstacle.exists) {
-        bool is_complete = !cJSON_IsFalse(hive_json_find(run->answer, "complete"));
-        if (is_complete || run->clock_ms - queue->informed_ms >= PATIENCE_MS)
+        if (run_knows_all_others(run) || run->clock_ms - queue->informed_ms >= PATIENCE_MS)
             return TURN_HAS_COME;
         if (isatty(STDERR_FILENO)) /* the wait is short, and most runs are alone */
             explain(queue,
@@ -439,8 +461,8 @@ static bool repeats_stuck_run(const struct apply_run *run)
 }
 
 /* Reports once from the queue, and sets `*turn` to the outcome. */
-static enum hive_exit poll_queue(struct apply_run *run, const struct cli *cli, struct queue *queue,
-                                 int64_t limit_ms, enum turn *turn)
+static enum hive_exit poll_queue(struct apply_run *run, const struct cli *cli, int64_t limit_ms,
+                                 enum turn *turn)
 {
     cJSON *tasks = NULL;
     enum hive_exit result = send_report(run, cli, RUN_WAITING);
@@ -449,7 +471,7 @@ static enum hive_exit poll_queue(struct apply_run *run, const struct cli *cli, s
     if (!result && run_find_predecessors(run) != RUN_IS_FIRST)
         tasks = cli_task_unfinished(cli, &result);
     if (!result)
-        *turn = judge_turn(run, queue, tasks, limit_ms);
+        *turn = judge_turn(run, tasks, limit_ms);
     cJSON_Delete(tasks);
     return result;
 }
@@ -478,20 +500,18 @@ static enum hive_exit take_over(struct apply_run *run, const struct cli *cli)
 
 enum hive_exit run_await_turn(struct apply_run *run, const struct cli *cli, bool has_timeout, bool *is_late)
 {
-    struct queue queue = {
-        .began_ms = run->clock_ms, .informed_ms = run->clock_ms, .bounded_ms = run->clock_ms};
     int64_t limit_ms = has_timeout ? cli->timeout_ms : 0;
     struct cli waiter = *cli;
     enum turn turn = TURN_IS_LATER;
     run->report.is_queued = true;
+    run->report.is_tentative = false;
     run->report.has_changes_left = true;
     waiter.is_patient = !has_timeout;
-    enum hive_exit result = poll_queue(run, &waiter, &queue, limit_ms, &turn);
+    enum hive_exit result = poll_queue(run, &waiter, limit_ms, &turn);
     while (!result && turn == TURN_IS_LATER) {
         cli_pause(QUEUE_MS);
-        result = poll_queue(run, &waiter, &queue, limit_ms, &turn);
+        result = poll_queue(run, &waiter, limit_ms, &turn);
     }
-    free(queue.reason);
     *is_late = turn == TURN_IS_FORCED;
     if (!result && turn == TURN_IS_MISSED)
         return cli_fail(HIVE_EXIT_PENDING, "the earlier apply of the same file is not finished yet");
@@ -517,5 +537,7 @@ void run_finish(struct apply_run *run, const struct cli *cli, enum hive_exit res
         send_report(run, &reporter, result ? RUN_FAILED : RUN_DONE);
     run_report_finish(&run->report);
     cJSON_Delete(run->answer);
+    cJSON_Delete(run->changes);
+    free(run->queue.reason);
     *run = (struct apply_run){0};
 }

@@ -6,6 +6,17 @@
 #include "cli/applications/application.h"
 #include "cli/applications/run_report.h"
 
+/* The wait of a run for its turn. The times are those of the run's own clock. A run whose plan turns out to
+ * be harmful returns to the queue, and continues the same wait. */
+struct run_queue {
+    /* The last time at which the leader knew all runs, or at least one that holds this run up. */
+    int64_t informed_ms;
+    /* The last time at which the wait was sure to end by itself. */
+    int64_t bounded_ms;
+    /* The last reason that was printed; owned. */
+    char *reason;
+};
+
 /* The state of one run. It begins zeroed, and until run_begin() it reports nothing and sees no other runs. */
 struct apply_run {
     const struct application *application;
@@ -23,25 +34,33 @@ struct apply_run {
     int fewest_outdated, most_updated;
     /* True once a later run has made a change or has succeeded. A new leader may not know of that run. */
     bool was_overtaken;
-    /* True if the last plan of this run could have ended a job for which an earlier run is waiting. */
+    /* The names that the last plan changes or stops, or NULL; owned. A trial plan can name too many, since
+     * it does not know the changes that earlier runs have left. */
+    cJSON *changes;
+    /* True if the last plan that this run made in its turn would have ended a job of an earlier run. */
     bool has_harmful_plan;
+    struct run_queue queue;
 };
 
-/* Gets a number from the leader for a run that applies this file, which must outlive the run. */
+/* Gets a number from the leader for a run that applies this file, which must outlive the run. The run
+ * has its place in the order from then on, but displaces no earlier run before run_await_turn(). */
 enum hive_exit run_begin(struct apply_run *run, const struct cli *cli, const struct application *application,
                          bool prunes);
 
 enum run_predecessors { RUN_IS_FIRST, RUN_FOLLOWS_SAME_FILE, RUN_FOLLOWS_OTHER_FILE };
 /* Returns whether earlier runs that overlap with this one are under way, and whether all have its file. */
 enum run_predecessors run_find_predecessors(const struct apply_run *run);
+/* Returns false if the leader is so new that other runs may not have reported to it yet. */
+bool run_knows_all_others(const struct apply_run *run);
 
 /* Waits until no earlier run holds this one up, and then takes over the services and jobs of the file. With
  * `has_timeout`, a wait that has no end of its own is limited by `cli->timeout_ms`. `*is_late` is set if the
  * run goes on only because of that limit. */
 enum hive_exit run_await_turn(struct apply_run *run, const struct cli *cli, bool has_timeout, bool *is_late);
-/* Returns true if a change of the service or job `name` could end a running job for which an earlier run is
- * waiting. `tasks` lists the unfinished tasks. */
-bool run_must_spare(const struct apply_run *run, const cJSON *tasks, const char *name);
+/* Records the names of the services and jobs that a new plan changes or stops. Takes ownership of the array. */
+void run_set_changes(struct apply_run *run, cJSON *names);
+/* Sets `has_harmful_plan` if these changes could end a running job for which an earlier run is waiting. */
+enum hive_exit run_judge_plan(struct apply_run *run, const struct cli *cli);
 
 /* Gets the right to make one change: a later run makes its plan only after that change. Fails with
  * HIVE_EXIT_CONFLICT if a later run has taken over. */

@@ -197,7 +197,7 @@ def copies_of_data(api, queen, drone):
     api.call(queen, "POST", "/data/confirm")
     report = {"application": "shop", "phase": "done", "names": ["db"], "jobs": ["db"], "prunes": False, "changed": True,
               "queued": {"names": ["db"], "prunes": False}, "changes_left": False, "stuck": False, "at_entry": "db", "file_digest": "0",
-              "jobs_need": ["db"], "pid": 1, "client_host": "host", "pid_namespace": "1"}
+              "jobs_need": ["db"], "tentative": True, "pid": 1, "client_host": "host", "pid_namespace": "1"}
     for _ in range(2):  # the second run sees the first
         api.call(queen, "POST", "/applies", report)
     api.call(queen, "POST", "/data/db.1/adopt", {name: data[name] for name in ("drone", "directory", "generation")})

@@ -38,9 +38,9 @@ class Shop:
     def apply(self, *options, status=0, **sections):
         return do(self.cluster, "apply", self.write(**sections), *options, status=status)
 
-    def start(self, *options, client=HIVE, **sections):
+    def start(self, *options, client=HIVE, link=None, **sections):
         """Starts `hive apply`, with both of its outputs in one pipe."""
-        command = [client, "apply", "--connect", self.cluster.queens[0].address, self.write(**sections), *options]
+        command = [client, "apply", "--connect", (link or self.cluster.queens[0]).address, self.write(**sections), *options]
         pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
         self.runs.append(subprocess.Popen(command, env=self.cluster.environment, text=True, **pipes))
         return self.runs[-1]
@@ -73,6 +73,11 @@ class Shop:
 
     def heal_servers(self):
         (self.folder / "healthy").touch()
+
+    def fragile(self, **keys):
+        """A service that crashes again and again while the file `broken` exists."""
+        script = "until [ -e broken ]; do sleep 0.05; done; exit 3"
+        return program(0, command=["sh", "-c", script], working_dir=str(self.folder), **keys)
 
     def release(self, version, migration=None):
         """A database, a migration of it, and a service that needs both."""
@@ -211,6 +216,74 @@ def test_an_apply_fails_if_its_service_is_changed_before_it_is_awaited(shop, cha
     do(shop.cluster, *CHANGES_BY_HAND[change])
     shop.heal_servers()
     assert "is ready" not in await_end(deploy, 6).replace("is ready, and", "")
+
+
+def start_behind_fragile_api(shop):
+    """Starts a deploy that has seen `api` up, and waits for `web`."""
+    deploy = shop.start("--wait", services={"api": shop.fragile(), "web": shop.server(1, depends_on=["api"])})
+    await_line(deploy, "web: created")
+    (shop.folder / "broken").touch()
+    return deploy
+
+
+@pytest.mark.slow
+def test_an_apply_fails_if_a_service_that_was_up_keeps_crashing_at_its_end(shop):
+    deploy = start_behind_fragile_api(shop)
+    await_(lambda: shop.task("api")["obstacle"] == "failing", "api has crashed three times")
+    shop.heal_servers()
+    said = await_end(deploy, 1)
+    assert "does not stay up" in said and "shop is ready" not in said
+
+
+@pytest.mark.slow
+def test_an_apply_does_not_judge_a_service_again_that_has_another_description_now(shop):
+    deploy = start_behind_fragile_api(shop)
+    do(shop.cluster, "update", "api", "--label", "no=where")
+    shop.heal_servers()
+    assert "shop is ready" in await_end(deploy, 0)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("web", [{}, {"depends_on": ["migrate"]}], ids=["api is awaited first", "the job is awaited first"])
+def test_a_hotfix_goes_on_beside_a_long_job_that_an_earlier_apply_only_awaits(shop, web):
+    def release(api, migration):
+        return {"services": {"web": program(0, **web), "api": program(api)}, "jobs": shop.migration(migration)}
+
+    shop.finish_migrations()
+    shop.apply(*WAIT, **release(0, 0))
+    (shop.folder / "go").unlink()
+    first = shop.start("--wait", **release(1, 1))
+    await_(lambda: "begin 1" in shop.migrations(), "the job runs")
+    await_(lambda: any(run.get("pid") == first.pid and not run["changes_left"] for run in ask_leader(shop, "shop")["others"]),
+           "the first run has made its changes")
+    hotfix = shop.start(**release(2, 1))
+    assert "hive stop" not in await_end(hotfix, 0)
+    assert shop.versions("api") == [2] and first.poll() is None
+    shop.finish_migrations()
+    await_end(first, 0)
+    assert shop.migrations()[2:] == ["begin 1", "end 1"]
+
+
+def test_the_rollback_that_a_queued_apply_names_ends_a_bad_deploy(shop):
+    shop.apply(*WAIT, services={"web": program(1)})
+    bad = shop.start("--wait", services={"web": shop.server(2)})
+    await_line(bad, "web: updated")
+    queued = shop.start("--wait", services={"web": program(1)})
+    assert "'hive rollback SERVICE'" in await_line(queued, "waiting for an earlier apply")
+    do(shop.cluster, "rollback", "web")
+    assert "another update of web has replaced" in await_end(bad, 6)
+    assert "web: unchanged" in await_end(queued, 0)
+
+
+def test_an_apply_says_that_it_has_stopped_a_job_before_its_end(shop):
+    shop.apply(jobs={"migrate": program(0, **ON_SSD)})
+    assert "before its end" not in shop.apply(jobs=shop.migration(1)), "the first job never began"
+    await_(lambda: shop.migrations() and shop.task("migrate")["state"] == "running", "the migration runs")
+    cut_short = shop.task("migrate")["id"]
+    said = shop.apply(*WAIT, jobs={"migrate": program(2, **DONE)})
+    assert "migrate: replaced" in said and f"the job migrate was stopped before its end: see 'hive logs {cut_short}'" in said
+    assert shop.migrations() == ["begin 1"]
+    assert "before its end" not in shop.apply(*WAIT, jobs={"migrate": program(3, **DONE)})
 
 
 class SlowLink(StaleProxy):
@@ -433,6 +506,29 @@ def test_neither_a_refused_file_nor_a_repetition_without_changes_disturbs_a_slow
     assert "waiting" not in shop.apply("--timeout=5s", services=services)
     shop.heal_servers()
     assert "former: stopped" in await_end(slow, 0)
+
+
+@pytest.mark.slow
+def test_a_file_that_is_refused_late_does_not_end_a_stuck_deploy(shop):
+    """The refused run gets its list of tasks only after the stuck run has read the leader's list of runs."""
+    do(shop.cluster, "run", "--name=taken", "--replicas=1", "sleep", "600")
+    services = {"db": shop.server(0), "web": program(0, depends_on=["db"])}
+    watched, held = (SlowLink(shop.cluster.queens[0].address, {}, TOKEN) for _ in range(2))
+    slow = shop.start("--wait", link=watched, services=services)
+    await_(lambda: any(run.get("stuck") for run in ask_leader(shop, "shop")["others"]), "the deploy is stuck")
+
+    def hold_listing(path):
+        if path.startswith("/tasks?"):
+            reports = watched.paths.count("/applies")
+            await_(lambda: watched.paths.count("/applies") >= reports + 2 or slow.poll() is not None, "the deploy has reported")
+
+    held.receive = hold_listing
+    refused = shop.start("--timeout=1m", link=held, services={**services, "taken": program(0)})
+    assert "'taken' exists" in await_end(refused, 6)
+    shop.heal_servers()
+    assert "web: created" in await_end(slow, 0)
+    watched.close()
+    held.close()
 
 
 @pytest.mark.slow
