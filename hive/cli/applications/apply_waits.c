@@ -1,8 +1,8 @@
 /* Waits until the services of an application are up as its file describes them, and its jobs have succeeded.
  *
- * A run waits for one entry at a time, while the others can change. A service that was up can fail, so the run
- * looks at all services once more at its end. And a later run can replace a service while this run waits for a
- * long job, so that wait also records which services are up. */
+ * A run waits for one entry at a time, while the others can change. A service that was up can fail, so the
+ * run looks at all services once more at its end. A later run can replace a service while this run waits for
+ * a long job, so the wait for a job also records which services are up. */
 #include "cli/applications/apply.h"
 #include "cli/tasks/failure.h"
 #include "client/data_copy.h"

@@ -175,8 +175,8 @@ static const cJSON *find_job_of(const struct apply_run *run, const struct run_re
     return NULL;
 }
 
-/* Returns a running job of the `earlier` run among the unfinished `tasks` that the last plan of this run would
- * end. Returns NULL if there is none. */
+/* Returns a running job of the `earlier` run among the unfinished `tasks` that the last plan of this run
+ * would end. Returns NULL if there is none. */
 static const cJSON *find_harmed_job(const struct apply_run *run, const struct run_report *earlier,
                                     const cJSON *tasks)
 {

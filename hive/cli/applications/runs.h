@@ -57,7 +57,8 @@ bool run_knows_all_others(const struct apply_run *run);
  * `has_timeout`, a wait that has no end of its own is limited by `cli->timeout_ms`. `*is_late` is set if the
  * run goes on only because of that limit. */
 enum hive_exit run_await_turn(struct apply_run *run, const struct cli *cli, bool has_timeout, bool *is_late);
-/* Records the names of the services and jobs that a new plan changes or stops. Takes ownership of the array. */
+/* Records the names of the services and jobs that a new plan changes or stops. The run takes ownership of the
+ * array. */
 void run_set_changes(struct apply_run *run, cJSON *names);
 /* Sets `has_harmful_plan` if these changes could end a running job for which an earlier run is waiting. */
 enum hive_exit run_judge_plan(struct apply_run *run, const struct cli *cli);
