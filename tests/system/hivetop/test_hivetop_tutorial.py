@@ -51,7 +51,12 @@ def test_the_keys_of_the_tutorial_do_what_it_says(state, open_terminal):
     terminal.select(next(other for other in ("q1", "q2", "q3") if other not in (name, leader)))
     press("E", "WRITE x=2: committed")
     terminal.select(name)
-    press("R", f"{name} follower", f"{name} has caught up with .* to match index")
+    press("R", f"{name} follower")
+    terminal.type("e")
+    terminal.await_text(f"{name} answers; .* guesses next index")
+    terminal.await_text(f"{name} has caught up with .* to match index")
+    terminal.type("e")
+    terminal.await_text("QUEENS")
     name = harm_the_leader("P", "Pause", "paused", "resume")
     press("P", f"{name} follower")
 
