@@ -169,8 +169,8 @@ static enum hive_exit check_no_other_cluster(const struct backup *backup, const 
         save_target_unwatch();
         if (contents && strcmp(json_text(contents, "cluster"), cluster) != 0)
             status = cli_fail(HIVE_EXIT_CONFLICT,
-                              "%s is a backup of another cluster than the launcher's: name the cluster to "
-                              "save, with --connect or --cluster",
+                              "%s is a backup of another cluster than the launcher's: save the joined "
+                              "cluster with --connect, or the launcher's in another folder",
                               directory);
         cJSON_Delete(contents);
         free(directory);

@@ -44,17 +44,17 @@ int joined_take_addresses(struct hive_target *target, struct hive_error *error)
     return result;
 }
 
-char *joined_option(void)
+char *joined_format_queens(void)
 {
     struct hive_target target = {0};
-    struct hive_buffer option = {0};
+    struct hive_buffer queens = {0};
     int result = joined_take_addresses(&target, NULL);
     for (size_t i = 0; i < target.count; i++)
-        hive_buffer_format(&option, "%s%s", i ? "," : "--connect ", target.addresses[i]);
+        hive_buffer_format(&queens, "%s%s", i ? "," : "", target.addresses[i]);
     if (!target.count && result != -ENOENT) /* the cluster exists, but its list of queens cannot be read */
-        hive_buffer_append_text(&option, "--connect HOST:PORT");
+        hive_buffer_append_text(&queens, "HOST:PORT");
     hive_target_finish(&target);
-    return option.data;
+    return queens.data;
 }
 
 static bool is_set(const char *variable)
@@ -67,26 +67,26 @@ char *joined_describe_choice(const char *named, const char *taken)
 {
     if (named || is_set("HIVE_CONNECT") || is_set("HIVE_CLUSTER") || hive_cluster_file_of_task())
         return NULL;
-    char *option = joined_option();
-    if (!option)
+    char *queens = joined_format_queens();
+    if (!queens)
         return NULL;
     char *text = hive_format("using the launcher's cluster %s, not the one that this machine has joined. "
-                             "Choose that one with %s, or this one with --cluster %s",
-                             taken, option, taken);
-    free(option);
+                             "Choose the joined one with --connect %s, or the launcher's with --cluster %s",
+                             taken, queens, taken);
+    free(queens);
     return text;
 }
 
 char *joined_describe_start(const char *started)
 {
-    char *option = joined_option();
-    if (!option)
+    char *queens = joined_format_queens();
+    if (!queens)
         return NULL;
     char *text =
         hive_format("%s takes the place of the cluster that this machine has joined. Until 'launcher "
-                    "stop --cluster %s', hive and hivetop reach the joined one only with %s, also "
+                    "stop --cluster %s', hive and hivetop reach the joined one only with --connect %s, also "
                     "from cron",
-                    started, started, option);
-    free(option);
+                    started, started, queens);
+    free(queens);
     return text;
 }

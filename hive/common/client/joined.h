@@ -20,9 +20,9 @@ char *joined_path(const char *name);
  * and a message. If this machine has joined no cluster, returns -ENOENT and leaves `error` unchanged. */
 int joined_take_addresses(struct hive_target *target, struct hive_error *error);
 
-/* Returns the option that chooses the joined cluster, such as "--connect A,B,C", or NULL if this machine has
- * joined none. The caller frees the result. */
-char *joined_option(void);
+/* Returns the value for --connect that chooses the joined cluster, or NULL if this machine has joined none.
+ * The caller frees the result. */
+char *joined_format_queens(void);
 
 /* Returns a text that says that a program uses the launcher's cluster `taken` instead of the joined one, and
  * how to choose either. `named` is the value of --cluster, or NULL. Returns NULL if this machine has joined

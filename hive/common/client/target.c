@@ -121,13 +121,13 @@ static int check_encryption(const struct hive_strings *connect, const char *envi
 /* Adds the joined cluster, if there is one, to a message that lists the clusters to choose from. */
 static void mention_joined(struct hive_error *error)
 {
-    char *option = error ? joined_option() : NULL;
-    if (option) {
+    char *queens = error ? joined_format_queens() : NULL;
+    if (queens) {
         struct hive_error choices = *error;
-        hive_error_set(error, -EEXIST, "%s. For the cluster that this machine has joined, give %s",
-                       choices.message, option);
+        hive_error_set(error, -EEXIST, "%s. For the cluster that this machine has joined, give --connect %s",
+                       choices.message, queens);
     }
-    free(option);
+    free(queens);
 }
 
 int hive_target_find(const struct hive_strings *connect, const char *cluster, struct hive_target *target,

@@ -31,6 +31,8 @@ EXCEPTIONS = {
     "no cluster of 'launcher' is running": {"--connect"},
     "the queen that is a service here": {"--connect"},
     "--connect A,B": {"--connect"},
+    # They say how hive and hivetop reach that cluster.
+    "this machine has joined": {"--connect"},
 }
 
 

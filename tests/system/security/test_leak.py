@@ -210,7 +210,7 @@ def test_the_old_secrets_open_nothing_and_all_data_is_kept(servers):
 
     sold.power_off()
     first.open_shell(HIVE_CONNECT=sold.address, HIVE_TOKEN=old_token, HIVE_TLS_CA=str(queens_files / "ca.pem"))  # of a former client
-    first.type(steps(1)[0])
+    first.type([line.replace("10.0.0.9:8080", sold.address) for line in steps(1)[0]])
     replace_on_queens(*kept)
     for server in kept:
         replace_on_drone(server, first)
