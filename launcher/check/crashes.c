@@ -1,5 +1,6 @@
 /* The message of a crash has indexes, values and addresses, and its paths name the directory of the replica.
- * All of these differ from run to run, so crashes are compared by the name of the file and the line. */
+ * All of these differ from run to run, so crashes are compared by the name of the file and the line. Many
+ * different failures pass through one line of a helper such as `assert`, so its caller counts, too. */
 #include "check/crashes.h"
 
 #include <assert.h>
@@ -15,6 +16,11 @@
 #define OUTPUT_LINES 12
 #define PANIC_LINES  8
 #define GO_PANIC     "^(panic|fatal error): "
+/* The name of a function that ends the program for its callers. */
+#define HELPER_NAME                                                                                          \
+    "[Aa]ssert|[Ii]nvariant|[Pp]anic|[Ff]atal|"                                                              \
+    "^_*([Aa]bort|[Bb]ug|[Cc]heck|[Dd]ie|[Ee]nsure|[Ee]xpect|[Ff]ail|[Mm]ust|[Rr]equire|[Vv]erify)f?([^a-z]" \
+    "|$)"
 
 /* The form of a language's stack traces. The members are extended regular expressions. */
 struct trace_form {
@@ -24,6 +30,10 @@ struct trace_form {
     const char *frame;
     /* A frame that belongs to the language's own library. */
     const char *library;
+    /* The function of a frame, with its name as the first group; or NULL if frames name none. */
+    const char *function;
+    /* The function has a line of its own, above that of its frame. */
+    bool is_function_above;
     bool is_innermost_last;
 };
 
@@ -34,11 +44,14 @@ static const struct trace_form forms[] = {
      .library =
          "(\t|/src/"
          ")(bufio|bytes|container|encoding|fmt|internal|io|log|maps|math|net|os|reflect|runtime|slices|"
-         "sort|strconv|strings|sync|time)/"},
+         "sort|strconv|strings|sync|time)/",
+     .function = "([A-Za-z0-9_]+)(\\[[.]+])?\\([^()]*\\)$",
+     .is_function_above = true},
     /* Python */
     {.start = "^Traceback ",
      .frame = "([^/\"]+)\", line ([0-9]+), in ",
      .library = "/lib/python[0-9]|\"<",
+     .function = ", in (.*)",
      .is_innermost_last = true},
     /* Rust */
     {.start = "^thread .* panicked at ",
@@ -47,10 +60,11 @@ static const struct trace_form forms[] = {
     /* Java, Kotlin and JavaScript */
     {.start = "^[^ \t].*\n[ \t]+at ",
      .frame = "^[ \t]+at .*[(/]([^(/:]+):([0-9]+)",
-     .library = "at (java|jdk|sun|kotlin)\\.|[ (]node:"},
+     .library = "at (java|jdk|sun|kotlin)\\.|[ (]node:",
+     .function = "([A-Za-z0-9_]+) ?\\("},
 };
 
-enum { WHOLE, FILE_NAME, LINE_NUMBER, GROUPS };
+enum { WHOLE, FILE_NAME, LINE_NUMBER, GROUPS, FUNCTION_NAME = 1 };
 
 /* Returns true if `pattern` matches a part of `text`, and then writes the places of the match to `groups`. */
 static bool find(const char *pattern, const char *text, regmatch_t groups[GROUPS])
@@ -89,22 +103,43 @@ static char *read_frame(const struct trace_form *form, const char *line)
                        (int)(number.rm_eo - number.rm_so), line + number.rm_so);
 }
 
-/* Returns the innermost frame of the program's own code in the last trace of this form, or NULL. */
+/* Returns true if `line` names the function of a frame, and that name is usual for a helper that fails. */
+static bool names_helper(const struct trace_form *form, const char *line)
+{
+    regmatch_t groups[GROUPS];
+    if (!form->function || !find(form->function, line, groups))
+        return false;
+    regmatch_t place = groups[FUNCTION_NAME];
+    char *name = hive_memdup(line + place.rm_so, (size_t)(place.rm_eo - place.rm_so));
+    bool is_helper = find(HELPER_NAME, name, groups);
+    free(name);
+    return is_helper;
+}
+
+/* Returns the frames of the program's own code that tell its crashes apart, in the order of the last trace of
+ * this form: the innermost one, and the caller of each helper among them. Returns NULL if there is none. */
 static char *find_place(const struct trace_form *form, const char *output)
 {
-    char *place = NULL;
-    for (const char *rest = find_last(form->start, output); rest && *rest; rest = next_line(rest)) {
+    struct hive_buffer place = {0};
+    char *above = hive_strdup("");
+    bool is_complete = false;
+    for (const char *rest = find_last(form->start, output); rest && *rest && !is_complete;
+         rest = next_line(rest)) {
         char *line = hive_memdup(rest, strcspn(rest, "\n"));
         char *frame = read_frame(form, line);
-        free(line);
-        if (!frame)
-            continue;
-        free(place);
-        place = frame;
-        if (!form->is_innermost_last)
-            break;
+        if (frame) {
+            bool is_helper = names_helper(form, form->is_function_above ? above : line);
+            if (form->is_innermost_last && !is_helper)
+                hive_buffer_clear(&place);
+            hive_buffer_format(&place, "%s%s", place.size ? " " : "", frame);
+            is_complete = !form->is_innermost_last && !is_helper;
+        }
+        free(frame);
+        free(above);
+        above = line;
     }
-    return place;
+    free(above);
+    return place.size ? hive_buffer_take(&place) : NULL;
 }
 
 /* Returns the beginning of the last `count` lines of `text`, which ends with a newline. */

@@ -63,6 +63,30 @@ TEST(crashes_of_other_languages_have_a_place)
                      "raft.js:20");
 }
 
+TEST(a_crash_in_a_helper_like_assert_is_also_at_its_caller)
+{
+    expect_signature("panic: the log is too short\n\ngoroutine 7 [running]:\n"
+                     "log.Panicf({0x5d?, 0x0?})\n\t/usr/lib/go-1.19/src/log/log.go:395 +0x67\n"
+                     "6.5840/raft1.assert(...)\n\t/home/u/raft1/util.go:9\n"
+                     "6.5840/raft1.(*Raft).mustHave(0xc00, {0x1, 0x2})\n\t/home/u/raft1/raft.go:30 +0x1e\n"
+                     "6.5840/raft1.(*Raft).checkpoint(0xc00)\n\t/home/u/raft1/raft.go:88 +0x2c5\n"
+                     "6.5840/raft1.(*Raft).tick(0xc00)\n\t/home/u/raft1/raft.go:412 +0x2c5\n",
+                     "util.go:9 raft.go:30 raft.go:88");
+    expect_signature("Traceback (most recent call last):\n"
+                     "  File \"/runs/raft.py\", line 300, in check_timers\n    self.load()\n"
+                     "  File \"/runs/raft.py\", line 41, in load\n    require(lines)\n"
+                     "  File \"/runs/raft.py\", line 5, in require\n    raise RuntimeError\n"
+                     "RuntimeError\n",
+                     "raft.py:41 raft.py:5");
+    expect_signature("Exception in thread \"main\" java.lang.IllegalStateException\n"
+                     "\tat raft.Util.check(Util.java:4)\n\tat raft.Log.termAt(Log.java:31)\n"
+                     "\tat raft.Main.main(Main.java:8)\n",
+                     "Util.java:4 Log.java:31");
+    expect_signature("Error: no entry\n    at invariant (/runs/raft.js:3:9)\n"
+                     "    at Raft.termAt (/runs/raft.js:20:17)\n    at /runs/raft.js:90:1\n",
+                     "raft.js:3 raft.js:20");
+}
+
 TEST(without_a_trace_the_last_lines_are_compared_without_their_numbers)
 {
     assert_true(are_alike("a\n10:41:07 no entry 12 at 0xc00a1f\n", "b\n10:42:55 no entry 7 at 0xc0b2\n"));
