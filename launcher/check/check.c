@@ -4,7 +4,8 @@
  *
  * The parts, from the outside in:
  *   - A scenario (scenarios.c) provokes one situation in which a typical bug shows. Its script
- *     (scripts.h) is built from moves (moves.h) and steered elections (campaign.h).
+ *     (scripts.h) is built from moves (moves.h) and steered elections (campaign.h). For the lab, some
+ *     scenarios have a second part (endings.h).
  *   - A run (run.h) is a scenario with one seed. runs.c schedules the runs side by side.
  *   - A trial (trial.h) is one attempt of a run, with new replicas. Its clients (clients.h) record a
  *     history of operations, and traffic.h observes and copies the messages between the replicas.
@@ -85,7 +86,7 @@ const struct hive_option check_options[] = {
     {"jobs", 0, HIVE_OPTION_INT, AT(jobs), .argument = "N", .min = 1, .max = JOBS_MAX,
      .help = "Run N scenarios at once; default: as many as the machine has room for"},
     {"strict", 0, HIVE_OPTION_FLAG, AT(report.is_strict),
-     .help = "Exit with 8 if a scenario was not tested, or a snapshot moved a lab's service backwards"},
+     .help = "Exit with 8 if a scenario was not tested, or a lab was warned of a breach of its contract"},
     {"keeps-state", 0, HIVE_OPTION_FLAG, AT(settings.keeps_state),
      .help = "The program stores its term, vote and log, so also restart it. The Go lab needs no option"},
     {"no-snapshots", 0, HIVE_OPTION_FLAG, AT(has_no_snapshots),

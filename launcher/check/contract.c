@@ -13,6 +13,8 @@
 
 const struct rule clause_of_leaders = {.text = "GetState reports at most one leader in each term."};
 const struct rule clause_of_agreement = {.text = "All peers deliver the same command with each index."};
+const struct rule clause_of_completeness = {
+    .text = "A new leader has every command that applyCh has delivered, so Start returns a later index."};
 static const struct rule clause_of_applying = {
     .text = "Every peer, also a follower, sends each committed command on its applyCh."};
 static const struct rule clause_of_terms = {
@@ -27,6 +29,29 @@ static const struct rule clauses[] = {
     {"trimming", .text = "After Snapshot, the saved Raft state has neither older entries nor the snapshot."},
     {"stuck", .text = "Raft's methods return promptly, also if the reader of applyCh calls them."},
 };
+
+const struct minor_clause minor_clauses[] = {
+    [MINOR_OLD_SNAPSHOT] = {"The lab forbids a snapshot that moves the service backwards",
+                            "snapshot that moves the service backwards", NULL},
+    [MINOR_LOST_TERM] = {"The paper requires that a peer saves its term before it sends a request or a reply",
+                         "term that a restart loses", &rule_of_stored_votes},
+    [MINOR_OLD_LEADER] = {"The paper requires that a reply has its sender's term, and that a later term in a "
+                          "reply deposes a leader",
+                          "leader that ignores a later term", &rule_of_terms},
+    [MINOR_RESET_TIMER] = {"The paper requires that only a granted vote or an append of the current leader "
+                           "resets a follower's election timer",
+                           "timer that a refused request resets", &rule_of_elections},
+    [MINOR_NO_TIMEOUT] = {"The paper requires that a candidate resets its election timer",
+                          "candidate that does not wait for its timeout", &rule_of_elections},
+};
+
+void contract_warn(struct trial *trial, enum minor_breach kind, unsigned replicas, char *text)
+{
+    char **message = &trial->contract.minor_breaches[kind];
+    if (!*message && !trial_is_over(trial))
+        *message = hive_format("%s, at %s", text, trial_peers(trial, replicas).text);
+    free(text);
+}
 
 /* Records that `replicas` have breached the clause. Call it before trial_give_up, after which no step is
  * drawn. */
@@ -89,6 +114,23 @@ static void compare_leaders(struct trial *trial, int from)
     trial_give_up(trial, from, "two leaders in term %" PRIu64 ": %s", term, trial_peers(trial, both).text);
 }
 
+/* Warns if GetState reports a lower term than the peer had before, as after a restart. A peer need not save a
+ * term that it has not used yet, so the earlier term counts only if a message of the peer has shown it,
+ * too. */
+static void compare_terms(struct trial *trial, int from)
+{
+    int64_t term = (int64_t)network_replica(trial->network, from).term;
+    int64_t sent = (int64_t)trial->traffic.senders[from].highest_term;
+    int64_t *reported = &trial->contract.highest_terms[from];
+    if (term < sent && term < *reported)
+        contract_warn(trial, MINOR_LOST_TERM, ONLY(from),
+                      hive_format("GetState reported term %" PRId64 " after a message of term %" PRId64
+                                  " had been sent",
+                                  term, sent));
+    if (term > *reported)
+        *reported = term;
+}
+
 void contract_on_status(void *context, int from, const cJSON *status)
 {
     struct trial *trial = context;
@@ -99,21 +141,25 @@ void contract_on_status(void *context, int from, const cJSON *status)
     hive_json_string(status, "event", &event, NULL);
     hive_json_string(status, "text", &text, NULL);
     hive_json_string(status, "waits", &waits, NULL);
-    if (strcmp(event, "accepted") == 0)
+    if (strcmp(event, "accepted") == 0) {
         hive_json_int(status, "id", contract->accepted_id, INT32_MAX, &contract->accepted_id, NULL);
+        hive_json_int(status, "index", 1, INDEX_MAX, &contract->started_indexes[from], NULL);
+    }
     contract->has_saved |= strcmp(event, "saved") == 0;
     contract->ignores_snapshots |= strcmp(event, "no-snapshot") == 0;
     trial_expect(trial, strcmp(event, "expired") != 0, "a call failed before its late reply arrived");
-    if (hive_json_has(status, "role"))
+    if (hive_json_has(status, "role")) {
+        compare_terms(trial, from);
         compare_leaders(trial, from);
+    }
     if (strcmp(event, "applied") == 0)
         compare_entry(trial, from, status);
     if (strcmp(event, "fields") == 0 && (!contract->fields || strlen(text) > strlen(contract->fields))) {
         free(contract->fields);
         contract->fields = hive_strdup(text);
     }
-    if (strcmp(event, "old-snapshot") == 0 && !contract->old_snapshot)
-        contract->old_snapshot = hive_format("%s, at %s", text, trial_peers(trial, ONLY(from)).text);
+    if (strcmp(event, "old-snapshot") == 0)
+        contract_warn(trial, MINOR_OLD_SNAPSHOT, ONLY(from), hive_strdup(text));
     for (size_t i = 0; i < sizeof clauses / sizeof *clauses; i++) {
         if (strcmp(event, clauses[i].name) != 0)
             continue;
@@ -127,7 +173,8 @@ void contract_finish(struct contract *contract)
 {
     free(contract->entries);
     free(contract->fields);
-    free(contract->old_snapshot);
+    for (enum minor_breach kind = 0; kind < MINOR_BREACHES; kind++)
+        free(contract->minor_breaches[kind]);
     free(contract->waits);
 }
 
@@ -160,6 +207,18 @@ void contract_await_start(struct trial *trial, uint64_t number)
                     trial->contract.accepted_id >= trial->id_base + (int64_t)number ||
                         trial->requests[number].has_reply,
                     trial->settings->timeout_ms);
+}
+
+void contract_require_entry(struct trial *trial, int leader, uint64_t index)
+{
+    int64_t *started = &trial->contract.started_indexes[leader];
+    *started = 0;
+    contract_await_start(trial, clients_send(trial, PUT, 0, leader, 0));
+    if (!*started || (uint64_t)*started > index || trial_is_over(trial))
+        return;
+    breach(trial, &clause_of_completeness, false, ONLY(leader));
+    trial_give_up(trial, leader, "%s was elected without the committed entry %" PRIu64,
+                  trial_peers(trial, ONLY(leader)).text, index);
 }
 
 /* Returns true if all peers that are alive report `term`, and one of them leads. The last reply does not show

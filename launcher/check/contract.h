@@ -5,9 +5,27 @@
 #define CHECK_CONTRACT_H
 
 #include "check/rules.h"
-#include "replicas/network.h"
+#include "check/traffic.h"
 
-struct trial;
+/* The breaches that need not cause a wrong answer or a stall. They are warnings, and fail only a check with
+ * --strict. */
+enum minor_breach {
+    MINOR_OLD_SNAPSHOT,
+    MINOR_LOST_TERM,
+    MINOR_OLD_LEADER,
+    MINOR_RESET_TIMER,
+    MINOR_NO_TIMEOUT,
+    MINOR_BREACHES
+};
+
+struct minor_clause {
+    /* The sentence that ends the warning, and the words for the last line of a strict check. */
+    const char *text, *subject;
+    /* The rule of Raft that the breach makes suspect, or NULL. */
+    const struct rule *rule;
+};
+
+extern const struct minor_clause minor_clauses[MINOR_BREACHES];
 
 struct applied_entry {
     /* The first replica that applied the entry, as a set; and the id of the entry's request, or 0. */
@@ -21,13 +39,15 @@ struct contract {
     bool has_led, has_saved, ignores_snapshots;
     /* The id of the latest request for which Start has returned true. */
     int64_t accepted_id;
+    /* By peer: the index that Start has returned last, and the highest term that GetState has reported. */
+    int64_t started_indexes[REPLICAS], highest_terms[REPLICAS];
     /* The applied entries, by their index in the log. */
     struct applied_entry *entries;
     size_t entry_count;
     /* A message that names the fields of RPCs that are in lower case, or NULL. */
     char *fields;
-    /* A message that describes the first snapshot that has moved a peer's service backwards, or NULL. */
-    char *old_snapshot;
+    /* For each kind of minor breach, a message that describes the first one, or NULL. */
+    char *minor_breaches[MINOR_BREACHES];
 
     /* The clause whose breach has ended the trial, or NULL. `is_stall` says that the clause requires
      * progress, and not safety. */
@@ -40,18 +60,22 @@ struct contract {
     char *waits;
 };
 
-extern const struct rule clause_of_leaders, clause_of_agreement;
+extern const struct rule clause_of_leaders, clause_of_agreement, clause_of_completeness;
 
 /* Takes a status message from the adapter of the peer `from`, and ends the trial if it shows a breach of the
  * contract. This is the `reported` callback of network_config, and `context` is the trial. */
 void contract_on_status(void *context, int from, const cJSON *status);
 void contract_finish(struct contract *contract);
+/* Records a minor breach by `replicas`, unless the trial already has one of this kind. Frees `text`, which
+ * says what was observed. */
+void contract_warn(struct trial *trial, enum minor_breach kind, unsigned replicas, char *text);
 
 /* Sends an order to the adapters of these replicas, if the program is a lab:
  * - "fail-calls": all open calls return false now.
  * - "await-late": the call that the message `reply` answers keeps waiting. If that call fails all the same,
  *   the situation of the scenario has not arisen. For the other orders, `reply` is NULL.
- * - "no-snapshots": the adapter does not call Snapshot, until the replica restarts. */
+ * - "no-snapshots": the adapter does not call Snapshot, until the replica restarts.
+ * - "all-snapshots": the adapter calls Snapshot after every entry, unless the user has forbidden that. */
 void contract_order(struct trial *trial, unsigned replicas, const char *order, const char *reply);
 
 /* Returns the set of replicas that are alive and have not applied `index`. */
@@ -59,6 +83,9 @@ unsigned contract_lagging(const struct trial *trial, uint64_t index);
 /* If the program is a lab, waits until Start has accepted the operation `number`, or the adapter has replied
  * to it. */
 void contract_await_start(struct trial *trial, uint64_t number);
+/* Sends a put to a peer that was elected after `index` had been applied. Ends the trial with a breach if
+ * Start shows that the peer's log ends before that index. */
+void contract_require_entry(struct trial *trial, int leader, uint64_t index);
 /* Commits a put, and requires that all peers of a lab apply it and keep their leader for `quiet_ms`.
  * Otherwise, the trial ends with a breach. No link may be cut. Does nothing if the program is not a lab. */
 void contract_require_agreement(struct trial *trial, int64_t quiet_ms);

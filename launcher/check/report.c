@@ -59,10 +59,20 @@ static int count_errors(const struct check_report *report)
     return count_of(report, VERDICT_CRASHED) + count_of(report, VERDICT_NO_PROGRESS);
 }
 
+/* Returns the kind of the first minor breach that the report warns of, or MINOR_BREACHES if there is none. */
+static int first_breach(const struct check_report *report)
+{
+    int kind = 0;
+    while (kind < MINOR_BREACHES && !report->warnings[WARNING_BREACH + kind])
+        kind++;
+    return kind;
+}
+
 /* Returns the warning that fails the check, or NULL if there is none. */
 static const char *fatal_warning(const struct check_report *report)
 {
-    return report->is_strict ? report->warnings[WARNING_OLD_SNAPSHOT] : NULL;
+    int kind = first_breach(report);
+    return report->is_strict && kind < MINOR_BREACHES ? report->warnings[WARNING_BREACH + kind] : NULL;
 }
 
 enum hive_exit check_report_status(const struct check_report *report)
@@ -100,6 +110,9 @@ static enum coverage coverage_of(const struct check_report *report, const struct
     for (size_t i = 0; i < report->count; i++)
         if (report->verdicts[i].rule == rule)
             return RULE_CONTRADICTED;
+    for (int kind = 0; kind < MINOR_BREACHES; kind++)
+        if (report->warnings[WARNING_BREACH + kind] && minor_clauses[kind].rule == rule)
+            return RULE_SUSPECTED;
     for (size_t i = 0; i < report->count; i++) {
         const struct verdict *verdict = &report->verdicts[i];
         const struct scenario *scenario = verdict->scenario;
@@ -313,7 +326,7 @@ void check_report_text(const struct check_report *report, struct hive_buffer *te
         if (!kind || count_of(report, kind))
             hive_buffer_format(text, "%s%d %s", kind ? ", " : "\n", count_of(report, kind), kinds[kind].text);
     if (fatal_warning(report))
-        hive_buffer_append_text(text, "; --strict allows no snapshot that moves the service backwards");
+        hive_buffer_format(text, "; --strict allows no %s", minor_clauses[first_breach(report)].subject);
     hive_buffer_append_text(text, report->is_finished ? "\n" : "; " UNFINISHED "\n");
 }
 

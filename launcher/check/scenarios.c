@@ -1,6 +1,7 @@
 /* The table of scenarios, and what all of them begin and end with. */
 #include "check/scenarios.h"
 
+#include "check/endings.h"
 #include "check/moves.h"
 #include "check/scripts.h"
 
@@ -11,7 +12,7 @@ const struct scenario scenarios[] = {
     {"cas", "several cas expect the same value", script_cas, .rule = &rule_of_cas, .needs_cas = true,
      .lab = LAB_SKIPS},
     {"leader-killed", "two leaders are killed in turn", script_leader_killed, .rule = &rule_of_safety,
-     .other_rule = &rule_of_elections},
+     .other_rule = &rule_of_elections, .ending = ending_candidate_timer},
     {"deposed-read", "a get at a leader that was replaced", script_deposed_read, .rule = &rule_of_reads,
      .lab = LAB_SKIPS},
     {"deposed-append", "entries from a leader that was replaced", script_deposed_append,
@@ -19,7 +20,7 @@ const struct scenario scenarios[] = {
     {"isolated-write", "a put at a leader in the minority", script_isolated_write, .rule = &rule_of_conflicts,
      .other_rule = &rule_of_commits},
     {"stale-follower", "a follower that lacks puts tries to lead", script_stale_follower,
-     .rule = &rule_of_logs, .lab = LAB_WHOLE_LOG},
+     .rule = &rule_of_logs, .lab = LAB_WHOLE_LOG, .ending = ending_vote_after_snapshot},
     {"longer-log", "a longer, but older log tries to lead", script_longer_log, .rule = &rule_of_last_terms,
      .lab = LAB_WHOLE_LOG},
     {"divergent-log", "a log of another term is repaired and read", script_divergent_log,
@@ -27,7 +28,7 @@ const struct scenario scenarios[] = {
     {"misled-follower", "a follower of the minority leads later", script_misled_follower,
      .rule = &rule_of_conflicts},
     {"repaired-voter", "a repaired log decides an election", script_repaired_voter, .rule = &rule_of_tails,
-     .lab = LAB_WHOLE_LOG},
+     .lab = LAB_WHOLE_LOG, .ending = ending_conflict_of_later_term},
     {"figure-8", "an old entry reaches a majority late", script_figure_8, .rule = &rule_of_own_term,
      .lab = LAB_WHOLE_LOG},
     {"killed-after-ok", "the leader is killed right after its ok", script_killed_after_ok,
@@ -43,13 +44,15 @@ const struct scenario scenarios[] = {
      .lab = LAB_WHOLE_LOG},
     {"duplicate-votes", "votes are repeated in a minority", script_duplicate_votes, .rule = &rule_of_votes,
      .lab = LAB_WHOLE_LOG},
-    {"two-candidates", "two candidates ask the same voters", script_two_candidates, .rule = &rule_of_votes},
-    {"own-vote", "a candidate is asked for its vote", script_own_vote, .rule = &rule_of_votes},
+    {"two-candidates", "two candidates ask the same voters", script_two_candidates, .rule = &rule_of_votes,
+     .ending = ending_term_of_reply},
+    {"own-vote", "a candidate is asked for its vote", script_own_vote, .rule = &rule_of_votes,
+     .ending = ending_old_requests},
     {"backlog", "a follower is up to 1000 puts behind", script_backlog, .rule = &rule_of_repair},
     {"restart", "all replicas are killed and started again", script_restart, .rule = &rule_of_storage,
      .needs_state = true},
     {"restarted-log", "a restart with an uncommitted entry", script_restarted_log, .rule = &rule_of_loading,
-     .needs_state = true},
+     .needs_state = true, .ending = ending_restart_in_election},
     {"restarted-voters", "voters restart between two candidates", script_restarted_voters,
      .rule = &rule_of_stored_votes, .needs_state = true},
     {"random", "faults chosen by the seed", script_random, .rule = &rule_of_safety},
@@ -78,4 +81,9 @@ void scenario_run(const struct scenario *scenario, struct trial *trial)
     move_heal(trial);
     clients_require_all(trial, GET, ALL);
     contract_require_agreement(trial, 0);
+    if (scenario->ending && trial->settings->is_lab && !trial->missed && !trial_is_over(trial)) {
+        scenario->ending(trial);
+        move_heal(trial);
+        contract_require_agreement(trial, 0);
+    }
 }

@@ -15,6 +15,8 @@ struct scenario {
      * to the adapter. With LAB_WHOLE_LOG, the adapter takes no snapshots, because a snapshot would replace
      * the entries that a bug damages. */
     enum { LAB_RUNS, LAB_SKIPS, LAB_WHOLE_LOG } lab;
+    /* A second part for a lab, which follows if the first one has passed; or NULL. See endings.h. */
+    void (*ending)(struct trial *trial);
     /* A reply of a wrong form fails this scenario. Other scenarios go on, so that one slip does not hide
      * their results. */
     bool judges_types;

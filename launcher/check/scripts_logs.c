@@ -332,13 +332,26 @@ void script_backlog(struct trial *trial)
         clients_flood(trial, ALL, LAB_BACKLOG - (int)trial->acknowledged);
 }
 
-/* Commits puts until a lab is just past a snapshot, so that it takes none with the next few entries. A
- * snapshot would store those entries, too. Does nothing if the program is not a lab. */
+static void await_followers(struct trial *trial)
+{
+    uint64_t index = network_replica(trial->network, trial->leader).applied;
+    TRIAL_AWAIT(trial, !contract_lagging(trial, index), trial_timer_ms(trial));
+}
+
+/* Commits puts until a lab's leader is just past a snapshot. */
 static void pass_snapshot(struct trial *trial)
 {
-    for (int i = 0; i < LAB_SNAPSHOT_ENTRIES && trial->settings->is_lab && !trial_is_over(trial); i++)
+    for (int i = 0; i < LAB_SNAPSHOT_ENTRIES && !trial_is_over(trial); i++)
         if (network_replica(trial->network, trial->leader).applied % LAB_SNAPSHOT_ENTRIES > 2)
             clients_require(trial, PUT, 2, ALL);
+}
+
+/* Keeps a lab from taking snapshots until its next restart, since a snapshot would save the log, too. A
+ * follower takes a snapshot later than its leader, so this waits until all have applied a further put. */
+static void suspend_snapshots(struct trial *trial)
+{
+    contract_order(trial, ALL, "no-snapshots", NULL);
+    contract_require_agreement(trial, 0);
 }
 
 /* Commits a put on three replicas, kills all five, and restarts first a majority in which only one replica,
@@ -346,8 +359,8 @@ static void pass_snapshot(struct trial *trial)
  * otherwise a follower. */
 static void restart_with_witness(struct trial *trial, bool is_leader)
 {
+    suspend_snapshots(trial);
     move_settle(trial, ALL);
-    pass_snapshot(trial);
     unsigned stale = move_followers(trial, ALL, REPLICAS - MAJORITY), majority = move_cut_off(trial, stale);
     move_put_and_kill_leader(trial, majority);
     unsigned witness = is_leader ? ONLY(trial->leader) : move_followers(trial, majority, 1);
@@ -371,12 +384,6 @@ static void restart_and_agree(struct trial *trial, unsigned replicas)
     contract_require_agreement(trial, 0);
 }
 
-static void await_followers(struct trial *trial)
-{
-    uint64_t index = network_replica(trial->network, trial->leader).applied;
-    TRIAL_AWAIT(trial, !contract_lagging(trial, index), trial_timer_ms(trial));
-}
-
 /* Tests a lab's snapshots across restarts. Two followers need a snapshot that their leader has loaded at a
  * restart. They restart with it at once, and later get an older snapshot. Returns false if an election has
  * made the late snapshot harmless. */
@@ -398,19 +405,21 @@ static bool restart_with_snapshots(struct trial *trial)
     write_past_snapshot(trial);
     await_followers(trial);
     move_deliver_late(trial, ONLY(leader), stale, "a snapshot");
-    bool is_same_term = trial_highest_term(trial, stale) == term;
+    bool has_snapshot = trial->traffic.senders[leader].kept[FIRST_OF(stale)].data.size > 0;
+    bool is_outdated = has_snapshot && trial_highest_term(trial, stale) != term;
     contract_require_agreement(trial, 0);
     restart_and_agree(trial, ALL);
-    return is_same_term;
+    return !is_outdated;
 }
 
 void script_restart(struct trial *trial)
 {
     restart_with_witness(trial, false);
     restart_with_witness(trial, true);
-    for (int i = 0; i < SNAPSHOT_ROUNDS && trial->settings->is_lab && !trial_is_over(trial); i++)
-        if (restart_with_snapshots(trial))
-            break;
+    bool is_tested = !trial->settings->is_lab;
+    for (int i = 0; i < SNAPSHOT_ROUNDS && !is_tested && !trial_is_over(trial); i++)
+        is_tested = restart_with_snapshots(trial);
+    trial_expect(trial, is_tested, "elections made the late snapshots harmless");
 }
 
 void script_restarted_log(struct trial *trial)

@@ -49,6 +49,8 @@ void script_stale_follower(struct trial *trial)
     trial_kill(trial, ONLY(old));
 }
 
+/* Lets a longer log of an earlier term ask two shorter, newer ones for votes. Then these three have to elect a
+ * leader, which needs the vote of the longer log for a shorter one. */
 void script_longer_log(struct trial *trial)
 {
     int old = move_settle(trial, ALL);
@@ -60,7 +62,11 @@ void script_longer_log(struct trial *trial)
     trial_expect(trial, trial->acknowledged - before < STRANDED_PUTS, "the old log was not the longer one");
     unsigned voters = move_followers(trial, majority, MAJORITY - 1);
     campaign_introduce(trial, old, voters);
-    move_challenge(trial, old, voters);
+    if (move_challenge(trial, old, voters))
+        return;
+    trial_pause(trial, 0);
+    move_cut_off(trial, voters | ONLY(old));
+    clients_require_repair(trial, 0, voters | ONLY(old));
 }
 
 /* Cuts off a candidate with one voter, and duplicates their messages. If the candidate counts the repeated

@@ -228,6 +228,8 @@ static void count_sent(struct traffic *traffic, const struct transit *transit)
     traffic->has_pre_votes |= clue->kind == HIVE_MESSAGE_PRE_VOTE;
     sender->appends += clue_is_append(clue);
     sender->answered |= ONLY(transit->to);
+    if (clue->term > sender->highest_term)
+        sender->highest_term = clue->term;
     if (clue->kind == HIVE_MESSAGE_VOTE)
         sender->candidate_term = clue->term;
     if (!is_reply(clue) || !traffic->has_names)
@@ -247,6 +249,20 @@ static void visit(struct repair *repair, uint8_t *visits, uint64_t place)
     }
 }
 
+/* Returns true if an append begins at a later index than its leader's first one to that follower, although the
+ * follower rejects them. A repair goes back until an append is accepted, so only the requests of the current
+ * wait can have moved this one forward. Their indexes look old if the leader lacks committed entries. */
+static bool only_follows_requests(struct repair *repair, const struct transit *append)
+{
+    int from = append->from, to = append->to;
+    if (append->clue.term != repair->terms[from][to]) {
+        repair->terms[from][to] = append->clue.term;
+        repair->first_indexes[from][to] = append->clue.next_index;
+    }
+    return append->clue.term && repair->is_rejected[from][to] &&
+           append->clue.next_index > repair->first_indexes[from][to];
+}
+
 /* Counts a step of a log repair if the message begins at another old index than the last append on its link,
  * or with another old put. `oldest_put` is the oldest put in the message, or 0. */
 static void follow_repair(struct traffic *traffic, const struct transit *transit, uint64_t oldest_put)
@@ -254,11 +270,14 @@ static void follow_repair(struct traffic *traffic, const struct transit *transit
     struct repair *repair = &traffic->repair;
     int from = transit->from, to = transit->to;
     uint64_t index = clue_is_append(&transit->clue) ? transit->clue.next_index : 0;
+    if (is_reply(&transit->clue) && !transit->clue.is_election)
+        repair->is_rejected[to][from] = transit->clue.kind == HIVE_MESSAGE_NO;
     if (index) {
         if (index > traffic->last_index)
             traffic->last_index = index;
         uint64_t before = repair->indexes[from][to];
-        if (before && index != before && index <= repair->last_old_index)
+        bool is_old = !only_follows_requests(repair, transit) && index <= repair->last_old_index;
+        if (before && index != before && is_old)
             visit(repair, repair->index_visits[to], index);
         repair->indexes[from][to] = index;
     }

@@ -63,6 +63,8 @@ struct sender {
     unsigned answered;
     /* The last term in which the replica requested votes, or 0 if that is unknown. */
     uint64_t candidate_term;
+    /* The highest term in a message of the replica, or 0. */
+    uint64_t highest_term;
     /* The count of the messages that this replica got. */
     int64_t received;
     /* The sender of the last message that this replica got. `partner_changed` is the count of all messages
@@ -93,6 +95,10 @@ struct repair {
     int64_t steps;
     /* By sender and receiver: where the last append began, by its index and by its oldest put. */
     uint64_t indexes[REPLICAS][REPLICAS], puts[REPLICAS][REPLICAS];
+    /* By sender and receiver: the term of the last append, the index at which the first append of that term
+     * began, and whether the last reply was a rejection. */
+    uint64_t terms[REPLICAS][REPLICAS], first_indexes[REPLICAS][REPLICAS];
+    bool is_rejected[REPLICAS][REPLICAS];
     /* How often an append began at each index or put, by receiver. An election may restart a repair, but a
      * repair that goes in circles must run out of visits. */
     uint8_t index_visits[REPLICAS][REPAIR_PLACES], put_visits[REPLICAS][REPAIR_PLACES];

@@ -144,7 +144,8 @@ static void check_contract(struct verdict *verdict, const struct trial *trial)
            contract->breached_us);
     if (contract->is_stall)
         verdict->kind = VERDICT_NO_PROGRESS;
-    if (contract->breached == &clause_of_leaders || contract->breached == &clause_of_agreement)
+    if (contract->breached == &clause_of_leaders || contract->breached == &clause_of_agreement ||
+        contract->breached == &clause_of_completeness)
         verdict->tested_rule = rule_under_test(verdict, trial);
     verdict->waits = contract->waits ? hive_strdup(contract->waits) : NULL;
 }
@@ -189,10 +190,11 @@ static void add_warnings(struct verdict *verdict, const struct trial *trial)
     if (trial->contract.ignores_snapshots)
         warnings[WARNING_SNAPSHOTS] =
             hive_strdup("Snapshot was called, but saved no snapshot, so part D of the lab was not tested");
-    if (trial->contract.old_snapshot)
-        warnings[WARNING_OLD_SNAPSHOT] =
-            hive_format("in %s, %s. The lab forbids a snapshot that moves the service backwards",
-                        verdict->scenario->name, trial->contract.old_snapshot);
+    for (int kind = 0; kind < MINOR_BREACHES; kind++)
+        if (trial->contract.minor_breaches[kind])
+            warnings[WARNING_BREACH + kind] =
+                hive_format("in %s, %s. %s", verdict->scenario->name, trial->contract.minor_breaches[kind],
+                            minor_clauses[kind].text);
     if (*trial->slowness)
         warnings[WARNING_PACE] = hive_format("in %s, %s", verdict->scenario->name, trial->slowness);
 }

@@ -26,8 +26,8 @@ enum warning_kind {
     WARNING_LEADERS,
     WARNING_FIELDS,
     WARNING_SNAPSHOTS,
-    WARNING_OLD_SNAPSHOT, /* the only one that fails a check with --strict */
-    WARNING_PACE,
+    WARNING_BREACH, /* the first of one for each enum minor_breach; only these fail a check with --strict */
+    WARNING_PACE = WARNING_BREACH + MINOR_BREACHES,
     WARNING_KINDS
 };
 

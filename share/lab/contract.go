@@ -4,6 +4,7 @@ package main
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"log"
 	"os"
@@ -108,14 +109,15 @@ func findLowerCase(kind reflect.Type) {
 
 // checkedStart is true if Raft has accepted the command. Until something was applied, Start may be the skeleton's.
 func checkedStart(command Command) bool {
-	defer watch("Start")()
+	returned := watch("Start")
 	before, led := peer.GetState()
 	index, term, isLeader := peer.Start(command)
 	after, leads := peer.GetState()
+	returned()
 	if !isLeader {
 		return false
 	}
-	tell("accepted", fields{"id": command.ID})
+	tell("accepted", fields{"id": command.ID, "index": index})
 	lock.Lock()
 	defer lock.Unlock()
 	if applied > 0 && before == after && !led && !leads {
@@ -172,6 +174,18 @@ func checkCommand(message applyMessage) {
 		comparePlaces(command, started, message.CommandIndex)
 	} else if waiting[command] {
 		places[command] = message.CommandIndex
+	}
+}
+
+// checkReplacement compares a snapshot that Raft has saved with the one that it replaces.
+func checkReplacement(before, after []byte) {
+	var older, newer struct{ Index int }
+	switch {
+	case len(before) == 0 || bytes.Equal(before, after):
+	case len(after) == 0:
+		breach("snapshots", "the saved snapshot was replaced by an empty one")
+	case json.Unmarshal(before, &older) == nil && json.Unmarshal(after, &newer) == nil && newer.Index < older.Index:
+		breach("old-snapshot", "the saved snapshot of index %d was replaced by that of index %d", older.Index, newer.Index)
 	}
 }
 

@@ -76,9 +76,7 @@ func flush() {
 	if bytes.Equal(state, disk.state) && bytes.Equal(snapshot, disk.snapshot) {
 		return
 	}
-	if len(snapshot) == 0 && len(disk.snapshot) > 0 {
-		breach("snapshots", "the saved snapshot was replaced by an empty one")
-	}
+	checkReplacement(disk.snapshot, snapshot)
 	data := make([]byte, headerBytes)
 	binary.BigEndian.PutUint32(data, uint32(len(state)))
 	binary.BigEndian.PutUint32(data[4:], uint32(len(snapshot)))

@@ -14,6 +14,7 @@ import (
 	"reflect"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	labrpc "lab/labrpc"
@@ -56,6 +57,8 @@ var (
 	made = make(chan struct{}) // is closed once peer is set
 
 	store = map[string]string{} // belongs to apply
+
+	snapshotInterval int32 = snapshotEntries // atomic; 0 for no snapshots
 
 	lock    sync.Mutex
 	waiting = map[Command]bool{}
@@ -206,8 +209,10 @@ func receive(channel reflect.Value) (message applyMessage) {
 // their way, which the lab of 2021 allows.
 func install(message applyMessage) int {
 	installer, asksFirst := peer.(interface{ CondInstallSnapshot(int, int, []byte) bool })
-	defer watch("CondInstallSnapshot")()
-	if asksFirst && !installer.CondInstallSnapshot(message.SnapshotTerm, message.SnapshotIndex, message.Snapshot) {
+	returned := watch("CondInstallSnapshot")
+	isRefused := asksFirst && !installer.CondInstallSnapshot(message.SnapshotTerm, message.SnapshotIndex, message.Snapshot)
+	returned()
+	if isRefused {
 		return 0
 	}
 	before := applied
@@ -227,9 +232,10 @@ func install(message applyMessage) int {
 
 func compact() {
 	if compactor, hasSnapshots := peer.(interface{ Snapshot(int, []byte) }); hasSnapshots && !*noSnapshots {
-		defer watch(fmt.Sprintf("Snapshot(%d)", applied))()
 		data, _ := json.Marshal(snapshot{applied, store})
+		returned := watch(fmt.Sprintf("Snapshot(%d)", applied))
 		compactor.Snapshot(applied, data)
+		returned()
 		checkTrimmed()
 	}
 }
@@ -253,7 +259,7 @@ func apply(channel reflect.Value) {
 		if isOurs {
 			execute(command)
 		}
-		if applied%snapshotEntries == 0 {
+		if interval := int(atomic.LoadInt32(&snapshotInterval)); interval > 0 && applied%interval == 0 {
 			compact()
 		}
 	}
@@ -285,14 +291,16 @@ func start(nodes []string) {
 	if data := load(persister.Interface().(labPersister)); len(data) > 0 {
 		restore(data, "the persister")
 	}
-	defer watch("Make")()
 	channel := reflect.MakeChan(reflect.ChanOf(reflect.BothDir, makeRaft.Type().In(3).Elem()), 0)
 	reseed()
+	returned := watch("Make")
 	results := makeRaft.Call([]reflect.Value{reflect.ValueOf(peers), reflect.ValueOf(me), persister, channel})
+	returned()
 	reseed()
 	reflect.ValueOf(&peer).Elem().Set(results[0])
 	close(made)
 	go apply(channel)
+	observe("", false) // the term that was loaded, before a message can raise it
 	go func() {
 		for range time.Tick(statusInterval) {
 			report("", false)
@@ -308,8 +316,10 @@ func obey(order string, message Message) {
 		failCalls()
 	case "await-late":
 		awaitLate(message.Late.Call)
-	case "no-snapshots": // comes before the first request
-		*noSnapshots = true
+	case "no-snapshots":
+		atomic.StoreInt32(&snapshotInterval, 0)
+	case "all-snapshots":
+		atomic.StoreInt32(&snapshotInterval, 1)
 	}
 }
 

@@ -52,8 +52,9 @@ type pendingCall struct {
 var (
 	self string // the id of this replica
 
-	output   *json.Encoder
-	sendLock sync.Mutex
+	output     *json.Encoder
+	outputFile int
+	sendLock   sync.Mutex
 
 	callLock sync.Mutex
 	calls    = map[int64]*pendingCall{}
@@ -65,7 +66,7 @@ func init() {
 	file, err := syscall.Dup(1)
 	check(err)
 	check(syscall.Dup3(2, 1, 0))
-	output = json.NewEncoder(os.NewFile(uintptr(file), "messages"))
+	output, outputFile = json.NewEncoder(os.NewFile(uintptr(file), "messages")), file
 }
 
 // send adds the type to the fields, which may be a struct or a map, and sends them as the body.

@@ -1,4 +1,5 @@
-// Finds a call into Raft that does not return. It counts its own ticks, which a pause of the process leaves out.
+// Finds a call into Raft that does not return. Only the solution is timed: the watchdog counts its own ticks, which
+// a pause of the process leaves out, and it skips those in which the process may be waiting for the launcher.
 package main
 
 import (
@@ -11,7 +12,9 @@ import (
 	"sort"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
+	"unsafe"
 
 	raft "lab/raft"
 )
@@ -46,6 +49,18 @@ func watch(name string) func() {
 		defer watchLock.Unlock()
 		delete(openCalls, call)
 	}
+}
+
+// isFull returns true if a write to the file would wait for its reader.
+func isFull(file int) bool {
+	const pollOut = 4
+	request := struct {
+		file            int32
+		events, revents int16
+	}{file: int32(file), events: pollOut}
+	var noWait syscall.Timespec
+	ready, _, _ := syscall.Syscall6(syscall.SYS_PPOLL, uintptr(unsafe.Pointer(&request)), 1, uintptr(unsafe.Pointer(&noWait)), 0, 0, 0)
+	return ready == 0
 }
 
 // stuckCalls counts a tick. Calls that began a little later count, too, since any of them may be the cause.
@@ -94,8 +109,11 @@ func describeWaits(stacks string) string {
 
 func watchdog() {
 	var names []string
-	for ; names == nil; names = stuckCalls() {
+	for names == nil {
 		time.Sleep(watchdogTick)
+		if !isFull(outputFile) && !isFull(syscall.Stderr) {
+			names = stuckCalls()
+		}
 	}
 	stacks := make([]byte, stackBytes)
 	stacks = stacks[:runtime.Stack(stacks, true)]

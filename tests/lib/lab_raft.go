@@ -62,6 +62,7 @@ type Raft struct {
 	peers           []*labrpc.ClientEnd
 	persister       *PERSISTER
 	deadline        time.Time
+	heard           time.Time // when it last got a request from a leader
 	deposed         time.Time // when it first lost its office with entries that were not committed
 	commit, applied int
 	next, match     []int
@@ -144,8 +145,18 @@ func (rf *Raft) cut(index, term int, snapshot []byte) {
 
 // ---- elections ----
 
+func (rf *Raft) lastTerm() int {
+	if has["empty-log-term"] && len(rf.Log) == 1 {
+		return 0
+	}
+	return rf.termAt(rf.last())
+}
+
 func (rf *Raft) isUpToDate(args *VoteArgs) bool {
-	if lastTerm := rf.termAt(rf.last()); args.LastLogTerm != lastTerm && !has["length-alone"] {
+	if has["term-and-length"] && args.LastLogIndex < rf.last() {
+		return false
+	}
+	if lastTerm := rf.lastTerm(); args.LastLogTerm != lastTerm && !has["length-alone"] {
 		return args.LastLogTerm > lastTerm || has["any-log"]
 	}
 	return args.LastLogIndex >= rf.last() || has["any-log"]
@@ -164,6 +175,38 @@ func (rf *Raft) RequestVote(args *VoteArgs, reply *VoteReply) {
 		rf.VotedFor = args.Candidate
 		rf.save()
 		rf.resetTimer()
+	} else if has["refusal-resets"] {
+		rf.resetTimer()
+	}
+}
+
+// PreVote says whether the peer would vote in a new term. It changes nothing.
+func (rf *Raft) PreVote(args *VoteArgs, reply *VoteReply) {
+	rf.lock.Lock()
+	defer rf.lock.Unlock()
+	*reply = VoteReply{rf.Term, rf.role != leader && time.Since(rf.heard) > electionTimeout/2 && rf.isUpToDate(args)}
+}
+
+// canvass begins an election once a majority has granted its pre-vote. This is the style "pre-vote".
+func (rf *Raft) canvass() {
+	rf.resetTimer()
+	args, votes, deadline := VoteArgs{rf.Term + 1, rf.me, rf.last(), rf.lastTerm()}, 1, rf.deadline
+	ask := func(peer *labrpc.ClientEnd) {
+		var reply VoteReply
+		hasReply := peer.Call("Raft.PreVote", &args, &reply)
+		rf.lock.Lock()
+		defer rf.lock.Unlock()
+		if !hasReply || rf.seeTerm(reply.Term) || !reply.VoteGranted || rf.deadline != deadline || rf.role == leader {
+			return
+		}
+		if votes++; votes > len(rf.peers)/2 {
+			rf.campaign()
+		}
+	}
+	for number, peer := range rf.peers {
+		if number != rf.me {
+			go ask(peer)
+		}
 	}
 }
 
@@ -172,9 +215,13 @@ func (rf *Raft) campaign() {
 	if has["no-own-vote"] {
 		rf.VotedFor = nobody
 	}
-	rf.save()
-	rf.resetTimer()
-	args, votes := VoteArgs{rf.Term, rf.me, rf.last(), rf.termAt(rf.last())}, 1
+	if !has["candidate-forgets"] {
+		rf.save()
+	}
+	if !has["hasty-candidate"] {
+		rf.resetTimer()
+	}
+	args, votes := VoteArgs{rf.Term, rf.me, rf.last(), rf.lastTerm()}, 1
 	for peer := range rf.peers {
 		if peer == rf.me {
 			continue
@@ -195,7 +242,7 @@ func (rf *Raft) askForVote(peer int, args VoteArgs, votes *int) {
 	rf.lock.Lock()
 	defer rf.lock.Unlock()
 	rf.seeTerm(reply.Term)
-	if !reply.VoteGranted || rf.role != candidate || (args.Term != rf.Term && !has["old-votes"]) {
+	if (!reply.VoteGranted && !has["count-refusals"]) || rf.role != candidate || (args.Term != rf.Term && !has["old-votes"]) {
 		return
 	}
 	if *votes++; *votes > len(rf.peers)/2 {
@@ -223,10 +270,14 @@ func (rf *Raft) lead() {
 func (rf *Raft) acceptLeader(args *AppendArgs, reply *AppendReply) bool {
 	rf.seeTerm(args.Term)
 	reply.Term = rf.Term
+	if has["old-append-resets"] {
+		rf.resetTimer()
+	}
 	if args.Term < rf.Term && !has["old-appends"] {
 		return false
 	}
 	rf.role = follower
+	rf.heard = time.Now()
 	if has["append-frees-vote"] {
 		rf.VotedFor = nobody
 	}
@@ -265,6 +316,7 @@ func (rf *Raft) AppendEntries(args *AppendArgs, reply *AppendReply) {
 		index++
 		switch {
 		case index <= rf.last() && rf.termAt(index) == entry.Term:
+		case index <= rf.last() && rf.termAt(index) > entry.Term && has["only-earlier-conflicts"]:
 		case index <= rf.last() && has["keep-tail"]:
 			rf.Log[index-rf.Base] = entry
 		default:
@@ -288,9 +340,11 @@ func (rf *Raft) InstallSnapshot(args *AppendArgs, reply *AppendReply) {
 	reply.Success = rf.acceptLeader(args, reply)
 	if reply.Success && args.PrevLogIndex > rf.commit {
 		rf.cut(args.PrevLogIndex, args.PrevLogTerm, args.Snapshot)
-	} else if reply.Success && has["old-snapshots"] && args.PrevLogIndex < rf.Base {
+	} else if reply.Success && (has["old-snapshots"] || has["saves-old-snapshots"]) && args.PrevLogIndex < rf.Base {
 		rf.Base, rf.Log = args.PrevLogIndex, []Entry{{Term: args.PrevLogTerm}}
-		rf.commit, rf.applied = rf.Base, rf.Base-1
+		if rf.commit = rf.Base; has["old-snapshots"] {
+			rf.applied = rf.Base - 1
+		}
 		rf.saveWith(args.Snapshot)
 		rf.changed.Signal()
 	}
@@ -344,7 +398,7 @@ func (rf *Raft) replicate(peer, term int) {
 		switch {
 		case !hasReply:
 			goesOn = has["repeat-as-follower"]
-		case rf.seeTerm(reply.Term):
+		case !has["ignore-reply-term"] && rf.seeTerm(reply.Term):
 			goesOn = false
 		case !isCurrent:
 			goesOn = has["go-on-as-follower"] && !reply.Success && reply.Term > args.Term
@@ -447,6 +501,8 @@ func (rf *Raft) tick() time.Duration {
 	}
 	if rf.role == leader {
 		rf.broadcast()
+	} else if has["pre-vote"] && time.Now().After(rf.deadline) {
+		rf.canvass()
 	} else if time.Now().After(rf.deadline) {
 		rf.campaign()
 	} else if left := time.Until(rf.deadline); left < heartbeat {

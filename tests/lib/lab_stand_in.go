@@ -13,6 +13,7 @@ import (
 )
 
 var fault = os.Getenv("LAB_FAULT")
+var once sync.Once
 
 type Stored struct {
 	Base     int
@@ -67,7 +68,25 @@ func (rf *Raft) GetState() (int, bool) {
 	return 42, rf.me == 0
 }
 
+// fillPipe writes more than a pipe to the launcher holds, once the test has stopped the launcher.
+func (rf *Raft) fillPipe() {
+	folder, data := os.Getenv("LAB_FOLDER"), bytes.Repeat([]byte("a line\n"), 50000)
+	os.WriteFile(folder+"/started", nil, 0o600)
+	for _, err := os.Stat(folder + "/stopped"); err != nil; _, err = os.Stat(folder + "/stopped") {
+		time.Sleep(10 * time.Millisecond)
+	}
+	if fault == "start-prints" {
+		os.Stdout.Write(data)
+		return
+	}
+	go rf.peers[1].Call("Raft.AppendCopies", &Copy{42, -1, nil, data}, &Receipt{})
+	time.Sleep(500 * time.Millisecond)
+}
+
 func (rf *Raft) Start(command interface{}) (int, int, bool) {
+	if fault == "start-calls" || fault == "start-prints" {
+		once.Do(rf.fillPipe)
+	}
 	if fault == "start-waits" {
 		fmt.Println("started", command)
 		for i := 1; i < len(rf.peers) && rf.me == 0; i++ {

@@ -2,6 +2,7 @@
 
 import os
 import pathlib
+import re
 import subprocess
 
 from cluster import ROOT
@@ -11,6 +12,8 @@ from needs import need, path_of
 STAND_IN = pathlib.Path(ROOT, "tests/lib/lab_stand_in.go").read_text()
 RAFT = pathlib.Path(ROOT, "tests/lib/lab_raft.go").read_text()
 PERSISTER = pathlib.Path(ROOT, "share/lab/persister.go").read_text()
+MANUAL = pathlib.Path(ROOT, "docs/your-raft.md").read_text()
+SCENARIOS = re.findall(r"^\| `([a-z0-9-]+)` \|", MANUAL, re.MULTILINE)
 APPLY_MSG = "type ApplyMsg struct { CommandValid, SnapshotValid bool; Command interface{}; CommandIndex, SnapshotIndex int; Snapshot []byte }\n"
 UNAVAILABLE = 'import _ "example.invalid/checker"\n'
 

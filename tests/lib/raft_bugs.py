@@ -23,6 +23,7 @@ FINDINGS = {
     "any-log": Finding("stale-follower", "up to date"),
     "term-alone": Finding("stale-follower", "by the length"),
     "length-alone": Finding("longer-log", "even if it is shorter"),
+    "term-and-length": Finding("longer-log", "", "no_progress"),
     "reject-in-place": Finding("divergent-log", "", "no_progress"),
     "no-prev-term": Finding("divergent-log", "prevLogTerm"),
     "commit-beyond": Finding("divergent-log", "confirmed", style="probe"),

@@ -46,6 +46,7 @@ BUGS = {
     "forget-term": "neither the term nor the vote is stored",
     "length-alone": "a vote depends only on the length of the logs",
     "term-alone": "a vote depends only on the last terms of the logs",
+    "term-and-length": "a vote needs a log that is as long as the voter's, even if its last term is later",
     "few-votes": "two of five votes elect a leader",
     "old-votes": "a candidate counts votes of earlier terms",
     "old-appends": "a follower accepts entries from a leader of an earlier term",
@@ -181,6 +182,8 @@ class Raft:
 
     def is_up_to_date(self, message):
         theirs, own = (message["last_term"], message["last_index"]), (self.log[-1]["term"], self.last)
+        if "term-and-length" in self.bugs and theirs[1] < own[1]:
+            return False
         compared = slice("length-alone" in self.bugs, 1 if "term-alone" in self.bugs else 2)
         return theirs[compared] >= own[compared] or "any-log" in self.bugs
 

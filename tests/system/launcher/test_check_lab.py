@@ -3,7 +3,10 @@
 import json
 import pathlib
 import re
+import shlex
+import signal
 import subprocess
+import time
 import xml.etree.ElementTree
 
 import pytest
@@ -74,6 +77,18 @@ def test_one_panic_is_explained_once(state, lab):
     assert [(found["result"], found["cause"]) for found in report["scenarios"]] == [("crashed", 0)] * 3, report
     text = check(state, package, *words).stdout
     assert text.count("panic: ") == 1 and "alike     no-faults, leader-killed, duplicates\n" in text, text
+
+
+def test_two_panics_through_one_helper_are_two_failures(state, lab):
+    package = write_lab(lab, 2022, "func (rf *Raft) save(snapshot []byte) {", """func assert(isTrue bool) {
+        if !isTrue { panic("assertion failed") }
+    }
+    func (rf *Raft) save(snapshot []byte) {
+        folder, _ := os.Getwd()
+        assert(rf.last() < 2 || !bytes.Contains([]byte(folder), []byte("/leader-killed/")))
+        assert(rf.last() < 3)""")
+    report = json.loads(check(state, package, ".", "--only=no-faults,leader-killed,duplicates", "--json").stdout)
+    assert [(found["result"], found["cause"]) for found in report["scenarios"]] == [("crashed", 0), ("crashed", 1), ("crashed", 0)], report
 
 
 @pytest.mark.parametrize("method, named", [
@@ -155,6 +170,19 @@ def test_a_deadlock_shows_where_the_goroutines_wait(state, lab):
     assert found["result"] == "no_progress" and "Snapshot(10)" in found["reason"], found
     assert re.search(r"chan send in \(\*Raft\).apply, raft.go:\d+\n.*Lock in \(\*Raft\).Snapshot", found["waiting"], re.DOTALL), found
     assert any("goroutine" in log.read_text() for log in pathlib.Path(found["logs"]).glob("*.log"))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("fault", ["start-calls", "start-prints"])
+def test_a_wait_for_the_launcher_is_not_timed(state, lab, tmp_path, fault):
+    state.environment.update(LAB_FAULT=fault, LAB_FOLDER=str(tmp_path))
+    launcher = state.start("check", shlex.quote(str(write_lab(lab, 2022))), "--only=no-faults")
+    await_((tmp_path / "started").exists, "Start was called", 4 * PATIENCE_S)
+    launcher.signal(signal.SIGSTOP)
+    (tmp_path / "stopped").touch()
+    time.sleep(7)  # longer than a method may take
+    launcher.signal(signal.SIGCONT)
+    assert launcher.await_end() == 0, launcher.text
 
 
 def test_a_leader_stays_in_the_minority_until_start_has_returned(state, lab):

@@ -7,55 +7,13 @@ import time
 
 import pytest
 from check_pictures import judge_pictures
-from cluster import ROOT, SLOWNESS
-from labs import RAFT, check, use_go, write_lab
+from cluster import SLOWNESS
+from lab_bugs import BUGS, BUGS_WITH_ONE_CALL, MINOR_BUGS, OTHER_BUGS, STALLS, TWO_COMMANDS, switches_for
+from labs import MANUAL, RAFT, SCENARIOS, check, use_go, write_lab
 
-MANUAL = pathlib.Path(ROOT, "docs/your-raft.md").read_text()
-SCENARIOS = re.findall(r"^\| `([a-z0-9-]+)` \|", MANUAL, re.MULTILINE)
 JOBS = 5
 ROUNDS_S = 150 * SLOWNESS  # the round that begins last must still end within the time limit of a test
 PICTURE_TOLERANCE_S = 0.3 * SLOWNESS  # less than an election takes
-TWO_COMMANDS, TWO_LEADERS, NO_MAJORITY = "two commands with index", "two leaders in term", "without a majority"
-
-# By scenario: the switches of tests/lib/lab_raft.go, and what the check must have seen.
-BUGS = {
-    "deposed-append": ("old-appends", TWO_COMMANDS),
-    "isolated-write": ("small-majority", NO_MAJORITY),
-    "stale-follower": ("any-log", TWO_COMMANDS),
-    "longer-log": ("length-alone", TWO_COMMANDS),
-    "divergent-log": ("no-prev-term", TWO_COMMANDS),
-    "misled-follower": ("apply-on-append", TWO_COMMANDS),
-    "repaired-voter": ("keep-tail", TWO_COMMANDS),
-    "figure-8": ("commit-old-terms", TWO_COMMANDS),
-    "duplicates": ("count-replies", NO_MAJORITY),
-    "late-message": ("always-truncate", TWO_COMMANDS),
-    "slow-replies": ("match-own-log", NO_MAJORITY),
-    "late-replies": ("old-replies", NO_MAJORITY),
-    "late-votes": ("old-votes", TWO_COMMANDS),
-    "duplicate-votes": ("count-votes", TWO_COMMANDS),
-    "two-candidates": ("vote-twice", TWO_LEADERS),
-    "own-vote": ("no-own-vote", TWO_LEADERS),
-    "restart": ("follower-forgets", TWO_COMMANDS),
-    "restarted-log": ("apply-at-start", TWO_COMMANDS),
-    "restarted-voters": ("forget-vote", TWO_LEADERS),
-}
-OTHER_BUGS = {
-    "deposed-append": ("go-on-as-follower", TWO_COMMANDS),
-    "divergent-log": ("probe,commit-beyond", TWO_COMMANDS),
-    "late-replies": ("keep-match", NO_MAJORITY),
-    "two-candidates": ("append-frees-vote", TWO_LEADERS),
-}
-# A leader that has one open call for each follower needs the scenario to decide when that call returns.
-BUGS_WITH_ONE_CALL = {
-    "deposed-append": ("one-call,repeat-as-follower", TWO_COMMANDS),
-    "slow-replies": ("one-call,match-own-log", NO_MAJORITY),
-    "late-replies": ("one-call,old-replies", NO_MAJORITY),
-}
-STALLS = {
-    "no-faults": ("timer-runs-on", "did not settle on a leader"),
-    "leader-killed": ("wait-for-all", "no put succeeded"),
-    "backlog": ("no-install", "no put succeeded"),
-}
 SKIPPED = ["answers", "cas", "deposed-read", "killed-after-ok"]
 
 
@@ -85,7 +43,7 @@ def run_scenarios(state, package, names, *options):
 
 def convict(state, package, bugs, result, *options):
     """Runs each scenario with its own bug, all in one check, and repeats those that have not convicted it."""
-    state.environment["LAB_FAULT"] = ",".join(f"{name}:{switch}" for name, (switches, _) in bugs.items() for switch in switches.split(","))
+    state.environment["LAB_FAULT"] = switches_for(bugs)
     missed = dict.fromkeys(bugs)
     for _ in rounds():
         runs = run_scenarios(state, package, missed, "--junit=junit.xml", *options)["scenarios"]
@@ -99,7 +57,7 @@ def convict(state, package, bugs, result, *options):
 
 
 def test_each_scenario_has_a_bug_or_is_skipped():
-    assert sorted([*BUGS, *STALLS, *SKIPPED, "random"]) == sorted(SCENARIOS)
+    assert sorted({*BUGS, *STALLS, *SKIPPED, "random"}) == sorted(SCENARIOS)
 
 
 @pytest.mark.slow
@@ -128,6 +86,57 @@ def test_without_a_bug_each_scenario_passes(state, package, names):
         if not (names := [run["name"] for run in report["scenarios"] if run["result"] != "passed"]):
             break
     assert not names, report
+
+
+@pytest.mark.slow
+def test_a_minor_breach_is_a_warning_that_names_it(state, package):
+    """The two bugs of timers get the same kind of warning, and a report has one of each kind."""
+    suspected = set()
+    state.environment["LAB_FAULT"] = switches_for(MINOR_BUGS)
+    for names in [name for name in MINOR_BUGS if name != "own-vote"], ["own-vote"]:
+        for _ in rounds():
+            report = run_scenarios(state, package, names, "--timeout=12s")
+            assert report["ok"], str(report)
+            suspected |= {rule["name"] for rule in report["rules"] if rule["result"] == "suspected"}
+            if not (names := [name for name in names if not re.search(f"in {name}, [^']*{MINOR_BUGS[name][1]}", str(report["warnings"]))]):
+                break
+        assert not names, report
+    assert suspected == {"any majority makes progress", "leaders of earlier terms are rejected", "term and vote are stored"}
+
+
+def test_a_minor_breach_fails_a_strict_check(state, package):
+    state.environment["LAB_FAULT"] = "candidate-forgets"
+    for _ in rounds():
+        if "warning" in (result := check(state, package, ".", "--only=restarted-log", "--strict")).stdout:
+            break
+    assert result.returncode == 8 and result.stdout.endswith("; --strict allows no term that a restart loses\n"), result
+
+
+@pytest.mark.slow
+def test_pre_votes_and_a_slow_leader_get_no_warning(state, package):
+    state.environment["LAB_FAULT"] = "pre-vote,one-call,step-back,heartbeats"
+    report = run_scenarios(state, package, [name for name in MINOR_BUGS if name != "restart"], "--timeout=1m")
+    assert report["ok"] and not report["warnings"], report
+
+
+@pytest.mark.slow
+def test_the_puts_of_the_check_are_no_progress_of_a_repair(state, package):
+    """A candidate that was left behind wins, and each put moves its rejected appends forward."""
+    state.environment["LAB_FAULT"] = "count-refusals"
+    for _ in rounds():
+        report = run_scenarios(state, package, ["backlog"], f"--timeout={3 * SLOWNESS}s")
+        run, = report["scenarios"]
+        assert "advanced" not in (run["reason"] or "") and "its limit" not in (run["reason"] or ""), run
+        if "of them negative\nthe last rejection" in (run.get("seen") or ""):
+            break
+    assert run["result"] == "no_progress" and "no put succeeded" in run["reason"], run
+
+
+@pytest.mark.slow
+def test_a_log_that_is_never_saved_is_found_in_every_run(state, package):
+    state.environment["LAB_FAULT"] = "follower-forgets"
+    runs = run_scenarios(state, package, ["restart"], f"--repeat={2 * JOBS}", "--timeout=1m")["scenarios"]
+    assert {run["result"] for run in runs} - {"not_tested"} == {"broken"}, runs
 
 
 def test_skipped_scenarios_test_no_rule(state, package):
@@ -181,7 +190,7 @@ def test_the_restart_scenario_provokes_a_snapshot_that_moves_the_service_backwar
     for _ in rounds():
         if (report := run_scenarios(state, package, ["restart"], "--timeout=1m"))["warnings"]:
             break
-    assert re.match(r"in restart, applyCh delivered the snapshot of index \d+ after index \d+", report["warnings"][0]), report
+    assert re.match(r"in restart, .* snapshot of index \d+ .* index \d+, .* moves the service backwards", report["warnings"][0]), report
 
 
 def test_the_manual_tells_teachers_about_the_raft_in_the_tests():
