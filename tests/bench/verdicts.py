@@ -4,6 +4,7 @@
     verdicts.py bugs [BUG...]            how often each seeded bug is convicted by its scenario
     verdicts.py correct [SCENARIO...]    how often each scenario passes a correct program
     verdicts.py slow [SCENARIO...]       the same, with a column for each slow style that the paper allows
+    verdicts.py lab [SCENARIO...]        how often each scenario convicts its bugs in the Raft for the Go lab
 
 Each row runs in all combinations of the columns, --runs times. Unexpected results go to standard error, and their
 evidence to build/verdicts. The exit status is 1 if a correct program was accused, or a bug was convicted in less than 9 of 10 runs.
@@ -24,6 +25,7 @@ import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "tests/lib"))
+import lab_bugs  # noqa: E402
 from raft_bugs import FINDINGS, replica  # noqa: E402
 from raft_replica import STYLES  # noqa: E402
 
@@ -51,9 +53,29 @@ def check(options, name, traits):
     return found["result"], found["result"] == expected
 
 
+def measure_lab(options):
+    """Prints the results of each bug of lab_raft.go, and returns true if 9 of 10 runs that were tested convict each bug."""
+    from labs import RAFT, write_lab  # noqa: PLC0415 (needs pytest)
+
+    is_good = True
+    print("| scenario | bug | results |\n|---|---|---|")
+    with tempfile.TemporaryDirectory() as top:
+        package = write_lab(pathlib.Path(top), 2025, source=RAFT)
+        for bugs in lab_bugs.BUGS, lab_bugs.OTHER_BUGS, lab_bugs.BUGS_WITH_ONE_CALL, lab_bugs.STALLS:
+            for name in (name for name in bugs if name in (options.names or bugs)):
+                words = [LAUNCHER, "check", package, "--json", "--artifacts", top, "--only", name, f"--repeat={options.runs}",
+                         f"--jobs={options.jobs}", *(["--timeout=6s"] if bugs is lab_bugs.STALLS else [])]
+                environment = {**os.environ, "LAB_FAULT": bugs[name][0]}
+                runs = json.loads(subprocess.run(words, env=environment, capture_output=True, check=False).stdout)["scenarios"]
+                results = collections.Counter(run["result"] for run in runs)
+                print(f"| {name} | {bugs[name][0]} |", ", ".join(f"{count} {result}" for result, count in results.most_common()), "|", flush=True)
+                is_good &= results["passed"] <= 0.1 * (len(runs) - results["not_tested"])
+    return is_good
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("table", choices=["bugs", "correct", "slow"])
+    parser.add_argument("table", choices=["bugs", "correct", "slow", "lab"])
     parser.add_argument("names", nargs="*")
     parser.add_argument("--runs", type=int, default=1)
     parser.add_argument("--sample", type=int, help="only so many random combinations in each row")
@@ -61,6 +83,8 @@ def main():
     parser.add_argument("--messages", default="plain,wrap,encode", help="columns for the format; there is also scramble")
     parser.add_argument("--style", default="", help="further styles of all runs, such as fast,clock")
     options = parser.parse_intermixed_args()
+    if options.table == "lab":
+        return not measure_lab(options)
     axes = [["redirect", "forward"], options.messages.split(","), ["noop", "no-noop"], ["udp", "maelstrom"]]
     if options.table == "slow":
         axes = [SLOW_STYLES, ["maelstrom"]]
