@@ -11,6 +11,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/reason.h"
 #include "client/replication_events.h"
 #include "control/cluster_status.h"
 #include "daemon/grace.h"
@@ -496,6 +497,7 @@ static void start_node(struct nodes *nodes, size_t i, struct hive_error *error)
     node->is_announced = false;
     file_node->is_wiping |= node->must_wipe;
     node->must_wipe = false;
+    bool is_wiped = file_node->is_wiping;
     int result = prepare(nodes, i, &spawn.listener, &failure);
     if (!result)
         result = make_relay(nodes, i, &argv, &failure);
@@ -522,7 +524,9 @@ static void start_node(struct nodes *nodes, size_t i, struct hive_error *error)
     fault_sync_restart(&node->faults, nodes->client, links_concern(&nodes->links, file_node));
     if (!was_started)
         return;
-    add_event(nodes, i, (struct hive_event){.kind = HIVE_EVENT_RUN});
+    add_event(nodes, i,
+              (struct hive_event){.kind = HIVE_EVENT_RUN,
+                                  .reason_code = is_wiped ? HIVE_REASON_WIPED : HIVE_REASON_NONE});
     report_event(nodes->report, REPORT_PLAIN, file_node->name, "started on %s (pid %d)", file_node->address,
                  (int)file_node->process.pid);
 }

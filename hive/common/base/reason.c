@@ -37,6 +37,7 @@ const char *const hive_reason_names[] = {
     [HIVE_REASON_OLD_TERM] = "old-term",
     [HIVE_REASON_ALREADY_VOTED] = "already-voted",
     [HIVE_REASON_OLDER_LOG] = "older-log",
+    [HIVE_REASON_WIPED] = "wiped",
     [HIVE_REASONS] = NULL,
 };
 

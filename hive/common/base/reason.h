@@ -44,6 +44,8 @@ enum hive_reason {
     HIVE_REASON_OLD_TERM,
     HIVE_REASON_ALREADY_VOTED,
     HIVE_REASON_OLDER_LOG,
+
+    HIVE_REASON_WIPED, /* the launcher has deleted the node's data before this start */
     HIVE_REASONS
 };
 

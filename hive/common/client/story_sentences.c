@@ -167,7 +167,10 @@ void hive_story_describe(const struct hive_story *story, const struct hive_event
         snprintf(text, bytes, "%s was resumed", node);
         break;
     case HIVE_EVENT_RUN:
-        snprintf(text, bytes, "%s was started", node);
+        if (hive_reason_of(event) == HIVE_REASON_WIPED)
+            snprintf(text, bytes, "%s was wiped, and started without its data", node);
+        else
+            snprintf(text, bytes, "%s was started", node);
         break;
     case HIVE_EVENT_CUT:
         describe_links(event, "cut", text, bytes);
