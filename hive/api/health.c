@@ -308,6 +308,9 @@ static int64_t append_queen(struct hive_buffer *json, const struct node *node, b
     append_warnings(json, &status);
     append_transitions(json, &status);
     hive_buffer_format(json, ",\"last_event\":%" PRIu64, queen_trace(node->queen)->event_count);
+    const struct decisions *decisions = controller_decisions(node->controller);
+    hive_buffer_format(json, ",\"last_decision\":%" PRIu64,
+                       decisions->count ? decisions->items[decisions->count - 1].index : 0);
     return status.now_ms;
 }
 

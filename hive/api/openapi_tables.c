@@ -3,6 +3,7 @@
 #include "api/openapi.h"
 #include "api/raft_json.h"
 #include "api/routes.h"
+#include "client/decisions.h"
 #include "client/replication_events.h"
 #include "client/transfer.h"
 #include "hive/api.h"
@@ -45,13 +46,13 @@ const struct api_document api_documents[] = {
               "reason_code text|null, leader text|null, "
               "voted_for text|null, durable_term int, last_heartbeat int, log LogHealth, peers [PeerHealth], "
               "tasks TaskCounts, shortfall text|null, shortfall_detail text|null, "
-              "warnings [Warning], transitions [Transition], last_event int, "
+              "warnings [Warning], transitions [Transition], last_event int, last_decision int, "
               "lost_drones? [LostDrone], lost_drone_count? int, stopped_drones? [LostDrone], "
               "stopped_drone_count? int, last_stopped_drone? text|null, drones? {DroneSummary}, "
               "well_drone_count? int"},
     {"LostDrone", .fields = "address text, name text, hostname? text, lost_at_ms int"},
     {"DroneHealth", .fields = NODE "queen text|null, cluster? text, capacity int, allow Allowed, warnings "
-                                   "[Warning], running int, done int, failed int, "
+                                   "[Warning], running int, starting_count int, done int, failed int, "
                                    "tasks [RunningTask], hostname? text"},
     {"LogHealth", .fields = "first int, last int, commit int, applied int, snapshot int, last_term int, "
                             "terms text, "
@@ -219,6 +220,8 @@ const struct api_document api_documents[] = {
     {"Step", .fields = "step text, time_us int, peer? text"},
     {"Events", .fields = "address text, clock text, now_us int, events [Event]"},
     {"Event", .table = event_all_fields},
+    {"Decisions", .fields = "address text, clock text, now_us int, decisions [Decision]"},
+    {"Decision", .table = decision_fields},
     {"Log", .table = hive_log_fields, .is_whole = true},
     {"Motion", .table = hive_motion_fields, .is_whole = true},
 
@@ -368,6 +371,15 @@ const struct api_meaning api_meanings[] = {
     {"error_encoding", "The error is not text"},
     {"event", "What has happened"},
     {"events", "What has happened, oldest first"},
+    {"decisions", "Committed entries about drones and programs, oldest first"},
+    {"task_number", "The number in the id of the task"},
+    {"service_number", "The number in the id of its service"},
+    {"Decision.name", "The name of the program, or its id"},
+    {"Decision.drone", "The name of the drone"},
+    {"Decision.former", "The name of the drone on which the program ran before"},
+    {"Decision.text", "What the entry does, in a few words"},
+    {"starting_count", "How many of its tasks, the last ones in the list, are not ready yet"},
+    {"last_decision", "The index of the last decision of GET /decisions, or 0"},
     {"last_event", "The number of the last event of GET /events"},
     {"JoinTokens.drone", "For drones"},
     {"JoinTokens.queen", "For queens"},
@@ -814,6 +826,7 @@ const struct api_operation api_operations[] = {
      .problems = "410 " READ_PROBLEMS},
     {OPERATION(trace_entry), .answer = "Trace"},
     {OPERATION(list_events), .parameters = "after", .answer = "Events"},
+    {OPERATION(list_decisions), .parameters = "after", .answer = "Decisions"},
     {OPERATION(get_motion), .answer = "Motion"},
     {OPERATION(get_log), .parameters = "after dropped", .answer = "Log"},
 

@@ -143,6 +143,8 @@ const struct hive_route node_routes[] = {
      "What this queen has done with a recent entry of its log, and when"},
     {"GET", "/events", handle_list_events, HIVE_ACCESS_PUBLIC, 0,
      "What happened in elections and repairs, as this queen has seen it"},
+    {"GET", "/decisions", handle_list_decisions, HIVE_ACCESS_PUBLIC, 0,
+     "The recent log entries about drones and services, in plain words"},
     {"GET", "/motion", handle_get_motion, HIVE_ACCESS_PUBLIC, 0,
      "The last messages that this queen has sent to others, and its timer"},
     {"GET", "/log", handle_get_log, HIVE_ACCESS_PUBLIC, 0,

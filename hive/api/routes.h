@@ -94,6 +94,7 @@ void handle_append_entry(struct hive_request *request, void *context);
 void handle_trace_entry(struct hive_request *request, void *context);
 void handle_list_events(struct hive_request *request, void *context);
 void handle_get_log(struct hive_request *request, void *context);
+void handle_list_decisions(struct hive_request *request, void *context);
 void handle_get_motion(struct hive_request *request, void *context);
 void handle_list_entries(struct hive_request *request, void *context);
 

@@ -1,6 +1,7 @@
 /* What happens inside of this queen, for people who want to see Raft: the steps of one entry, the events of
- * elections, and the end of the log. */
+ * elections, the decisions about drones and programs, and the end of the log. */
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "api/answer.h"
 #include "api/routes.h"
@@ -14,6 +15,8 @@
 #include "queen/queen.h"
 #include "queen/trace.h"
 #include "raft/configuration.h"
+#include "scheduler/command_texts.h"
+#include "scheduler/controller.h"
 
 /* Appends whose clock the times are of, and its time. */
 static void begin_answer(struct hive_buffer *json, const struct node *node)
@@ -110,46 +113,51 @@ void handle_list_events(struct hive_request *request, void *context)
     hive_request_reply_json(request, 200, &json);
 }
 
+/* ---- GET /decisions ---- */
+
+void handle_list_decisions(struct hive_request *request, void *context)
+{
+    static const struct decision empty;
+    struct node *node = context;
+    uint64_t after = 0;
+    if (answer_if_drone(request, node) || !read_after(request, "the index of an entry", &after))
+        return;
+    const struct decisions *decisions = controller_decisions(node->controller);
+    int64_t offset_us = queen_clock_offset_ms(node->queen) * 1000;
+    struct hive_buffer json = {0};
+    begin_answer(&json, node);
+    hive_buffer_append_text(&json, ",\"decisions\":[");
+    for (size_t i = 0; i < decisions->count; i++) {
+        if (decisions->items[i].index <= after)
+            continue;
+        struct decision decision = decisions->items[i];
+        decision.time_us = MIN(decision.time_us - offset_us, hive_clock_monotonic_us());
+        hive_buffer_append_text(&json, json.data[json.size - 1] == '[' ? "{" : ",{");
+        hive_json_append_fields(&json, decision_fields, &empty, &decision);
+        hive_buffer_append_text(&json, "}");
+    }
+    hive_buffer_append_text(&json, "]}");
+    hive_request_reply_json(request, 200, &json);
+}
+
 /* ---- GET /log ---- */
 
-/* What a command does, in a word. Its key or number follows. */
+/* What a command does, in a word, unless command_text describes it. Its key or number follows. */
 static const char *const command_words[FSM_COMMAND_TYPES] = {
     [FSM_KV_DELETE] = "delete ",
-    [FSM_DRONE_REGISTER] = "drone ",
-    [FSM_DRONE_ARRIVE] = "drone ",
-    [FSM_DRONE_REMOVE] = "no drone ",
-    [FSM_DRONE_DRAIN] = "drain ",
-    [FSM_TASK_SUBMIT] = "new task ",
-    [FSM_TASK_CREATE] = "new task ",
-    [FSM_TASK_ASSIGN] = "give task ",
-    [FSM_TASK_UPDATE] = "task ",
-    [FSM_TASK_REPORT] = "task ",
-    [FSM_TASK_STOP] = "stop task ",
-    [FSM_TASK_RELEASE] = "release ",
-    [FSM_TASK_SPAWN] = "instance of ",
-    [FSM_TASK_SCALE] = "scale ",
-    [FSM_TASK_CHANGE] = "update ",
-    [FSM_TASK_RESTART] = "restart ",
+    [FSM_TASK_RELEASE] = "release all",
     [FSM_ENTRY] = "",
     [FSM_LEASE_GRANT] = "new lease",
     [FSM_LEASE_RENEW] = "renew lease ",
     [FSM_LEASE_REVOKE] = "end lease ",
     [FSM_KV_EXPIRE] = "expire ",
     [FSM_TXN] = "transaction",
-    [FSM_SERVICE_STEP] = "step of ",
-    [FSM_SERVICE_ROLLBACK] = "roll back ",
-    [FSM_TASK_MOVE] = "move task ",
-    [FSM_TASK_GIVE_UP] = "lost task ",
-    [FSM_DATA_ASSIGN] = "give task ",
     [FSM_DATA_DELETE] = "delete data ",
     [FSM_DATA_DELETED] = "no data ",
     [FSM_DATA_UNUSED] = "unused data of task ",
     [FSM_DATA_INHERIT] = "inherit data ",
     [FSM_DATA_REPLACE] = "replace data ",
     [FSM_DATA_ABANDON] = "abandon ",
-    [FSM_SCHEDULE_CREATE] = "schedule ",
-    [FSM_SCHEDULE_CHANGE] = "update ",
-    [FSM_SCHEDULE_STEP] = "step of ",
     [FSM_KV_DELETE_PREFIX] = "delete all ",
     [FSM_PROJECT_OPEN] = "upload project",
     [FSM_PROJECT_PIECE] = "project piece ",
@@ -157,7 +165,7 @@ static const char *const command_words[FSM_COMMAND_TYPES] = {
 };
 
 /* Never more than a few words: programs can have secrets. */
-static void describe_entry(const struct raft_entry *entry, char *text, size_t bytes)
+static void describe_entry(const struct fsm *fsm, const struct raft_entry *entry, char *text, size_t bytes)
 {
     struct fsm_command command;
     snprintf(text, bytes, "%s", entry->type == RAFT_ENTRY_NOOP ? "no-op" : "members");
@@ -167,6 +175,8 @@ static void describe_entry(const struct raft_entry *entry, char *text, size_t by
         snprintf(text, bytes, "?");
         return;
     }
+    if (command_text(fsm, &command, text, bytes))
+        return;
     const char *word = command_words[command.type];
     struct fsm_bytes object = command.key.size            ? command.key
                               : command.type == FSM_ENTRY ? command.text
@@ -180,13 +190,6 @@ static void describe_entry(const struct raft_entry *entry, char *text, size_t by
         snprintf(text, bytes, "%s", word);
     else if (command.type == FSM_PROJECT_PIECE)
         snprintf(text, bytes, "%s%" PRIu32, word, command.slot);
-    else if (command.type == FSM_DRONE_DRAIN && command.drain == FSM_DRAIN_FORGET)
-        snprintf(text, bytes, "forget %.*s", (int)command.drone.size, command.drone.data);
-    else if (command.type == FSM_DRONE_DRAIN)
-        snprintf(text, bytes, "%s%s%.*s", command.drain ? "" : "end ", word, (int)command.drone.size,
-                 command.drone.data);
-    else if (command.type == FSM_TASK_RELEASE && !command.task)
-        snprintf(text, bytes, "%sall", word);
     else if (command.task)
         snprintf(text, bytes, "%s%" PRIu64, word ? word : "task ", command.task);
     else
@@ -226,7 +229,7 @@ void handle_get_log(struct hive_request *request, void *context)
             continue; /* only the snapshot has it, or the list has ended */
         entries[log.count].index = entry->index;
         entries[log.count].term = entry->term;
-        describe_entry(entry, entries[log.count].text, sizeof entries->text);
+        describe_entry(queen_state(node->queen), entry, entries[log.count].text, sizeof entries->text);
         make_printable(entries[log.count].text);
         log.count++;
     }

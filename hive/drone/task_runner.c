@@ -752,25 +752,30 @@ void task_runner_stop_task(struct task_runner *task_runner, const struct task_or
     task_runner_find(task_runner, "", id, attempt, true, reply, context);
 }
 
-static void list_json(const struct task_list *list, bool *is_first, struct hive_buffer *json)
+/* Appends those tasks of the list that are starting, or those that are not. Returns their number. */
+static int list_json(const struct task_list *list, bool are_starting, struct hive_buffer *json)
 {
     const struct task *task;
+    int count = 0;
     TAILQ_FOREACH(task, list, link) {
-        hive_buffer_append_text(json, *is_first ? "{\"id\":" : ",{\"id\":");
+        if ((task->is_starting || !task->is_reported) != are_starting)
+            continue;
+        hive_buffer_append_text(json, json->data[json->size - 1] == '[' ? "{\"id\":" : ",{\"id\":");
         hive_json_append_string(json, task->id, strlen(task->id));
         hive_buffer_format(json, ",\"state\":\"%s\"}", fsm_task_state_name(task->state));
-        *is_first = false;
+        count++;
     }
+    return count;
 }
 
 void task_runner_health_json(struct task_runner *task_runner, struct hive_buffer *json)
 {
-    bool is_first = true;
     pthread_mutex_lock(&task_runner->lock);
     hive_buffer_format(json, ",\"running\":%d,\"done\":%lld,\"failed\":%lld,\"tasks\":[",
                        task_runner->unfinished, (long long)task_runner->done, (long long)task_runner->failed);
-    list_json(&task_runner->begun, &is_first, json);
-    list_json(&task_runner->queued, &is_first, json);
+    list_json(&task_runner->begun, false, json);
+    int starting = list_json(&task_runner->begun, true, json);
+    starting += list_json(&task_runner->queued, true, json);
     pthread_mutex_unlock(&task_runner->lock);
-    hive_buffer_append_text(json, "]");
+    hive_buffer_format(json, "],\"starting_count\":%d", starting);
 }

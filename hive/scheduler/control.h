@@ -82,6 +82,7 @@ struct controller {
     struct shortfalls shortfalls;
     int64_t survey_due_ms; /* when `shortfalls` must be computed again */
     char explanation[HIVE_ERROR_BYTES];
+    struct decisions decisions;
 };
 
 /* What a drone answers about a task. */

@@ -8,6 +8,7 @@
 #include "hive/memory.h"
 #include "scheduler/control.h"
 #include "scheduler/data_places.h"
+#include "scheduler/decision_log.h"
 #include "scheduler/services.h"
 #include "state/projects.h"
 
@@ -365,11 +366,22 @@ static void take_drone_command(struct controller *controller, const struct fsm *
     scheduler_wake(&controller->scheduler, drone);
 }
 
+static void record_decision(struct controller *controller, const struct fsm *fsm,
+                            const struct fsm_command *command, const struct fsm_result *result)
+{
+    struct decision decision;
+    if (!decision_of_command(fsm, command, result, &decision))
+        return;
+    decision.term = queen_entry(controller->config.queen, decision.index)->term;
+    decisions_add(&controller->decisions, &decision);
+}
+
 static void on_applied(void *context, const struct fsm *fsm, const struct fsm_command *command,
                        const struct fsm_result *result)
 {
     struct controller *controller = context;
     struct fsm_task task;
+    record_decision(controller, fsm, command, result);
     if (command->drone.size)
         take_drone_command(controller, fsm, command);
     if (!controller->is_leading)
@@ -542,10 +554,16 @@ void controller_destroy(struct controller *controller)
     scheduler_clear(&controller->scheduler);
     publisher_destroy(controller->publisher);
     drone_health_clear(&controller->drone_health);
+    decisions_finish(&controller->decisions);
     free(controller);
 }
 
 /* ---- for people ---- */
+
+const struct decisions *controller_decisions(const struct controller *controller)
+{
+    return &controller->decisions;
+}
 
 static struct drone_status describe(const struct controller *controller, const struct live_drone *live)
 {

@@ -9,6 +9,7 @@
 
 #include <uv.h>
 
+#include "client/decisions.h"
 #include "queen/queen.h"
 #include "scheduler/progress.h"
 #include "scheduler/shortfall.h"
@@ -106,5 +107,9 @@ bool controller_drain_progress(struct controller *controller, const char *addres
 
 /* Adds the warnings about tasks and data. Returns the shortfall_survey behind them. */
 const struct shortfalls *controller_add_warnings(struct controller *controller, struct queen_status *status);
+
+/* Returns the recent decisions that this queen has applied, also as a follower. Their times are on the clock
+ * of the replicated state. */
+const struct decisions *controller_decisions(const struct controller *controller);
 
 #endif

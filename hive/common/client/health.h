@@ -37,6 +37,10 @@ struct health_report {
     /* Of a queen: the last terms in its log, the newest first, each with the first index that the log has of
      * it: "3:85 1:1". */
     char log_terms[HEALTH_TERMS_BYTES];
+    /* Of a queen: the index of its last decision (client/decisions.h), or 0 if it reports none. */
+    uint64_t last_decision;
+    /* Of a drone: how many of its tasks, the last ones in the list, are not ready yet. */
+    int starting;
     /* Of a drone: the host name that the cluster lists it under; empty: none. */
     char hostname[HIVE_NAME_BYTES];
     bool has_parts;

@@ -176,6 +176,14 @@ struct fsm *queen_state(const struct queen *queen)
     return world->fsm;
 }
 
+const struct raft_entry *queen_entry(const struct queen *queen, raft_index index)
+{
+    static struct raft_entry entry;
+    (void)queen;
+    entry = (struct raft_entry){.index = index, .term = present_term};
+    return &entry;
+}
+
 bool queen_is_leader(const struct queen *queen, raft_term *term)
 {
     (void)queen;

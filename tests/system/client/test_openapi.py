@@ -486,7 +486,8 @@ def test_every_answer_is_as_described(start_cluster):
     cluster.await_drones()
     follower = cluster.followers()[0]
     early = int(cluster.put("early", b"").etag.strip('"'))
-    for path in ("/openapi.json", "/healthz", "/readyz", "/leader", "/metrics", "/log", "/motion", "/events", "/events?after=1"):
+    for path in ("/openapi.json", "/healthz", "/readyz", "/leader", "/metrics", "/log", "/motion", "/events", "/events?after=1",
+                 "/decisions", "/decisions?after=1"):  # fmt: skip
         api.call(leader, "GET", path, token=None if path == "/healthz" else TOKEN)
     api.call(follower, "GET", "/leader", status=503)
     keys(api, follower)

@@ -1,0 +1,93 @@
+/* A decision is a committed log entry about a drone or a program, such as "nap goes to d3". Queens keep the
+ * recent ones (GET /decisions). All queens apply the same entries, so the index identifies a decision, and
+ * any queen can report it. Decisions are kept apart from the events of elections, which a large service would
+ * otherwise displace. Pure. */
+#ifndef CLIENT_DECISIONS_H
+#define CLIENT_DECISIONS_H
+
+#include "hive/events.h"
+
+/* Only the names are sent and stored. */
+enum decision_kind {
+    DECISION_UNKNOWN, /* a kind of a newer version */
+    DECISION_OTHER,   /* only the text says what the entry does */
+
+    /* These kinds are about `drone`. */
+    DECISION_DRONE_AVAILABLE, /* the drone has registered, or its drain has ended */
+    DECISION_DRONE_LOST,
+    DECISION_DRONE_STOPPED,
+    DECISION_DRONE_DRAINED, /* its drain begins */
+
+    /* These kinds are about the program `name` on `drone`. */
+    DECISION_STARTED,    /* an instance of a new service runs for the first time */
+    DECISION_REASSIGNED, /* the leader has chosen `drone` for a program that last ran on `former` */
+    DECISION_MOVED,      /* that program runs on `drone`, and `former` has stopped it or is given up */
+    DECISION_FAILED,     /* an attempt has failed */
+};
+extern const char *const decision_names[]; /* ends with NULL */
+
+#define DECISION_NAME_BYTES 128 /* longer labels are cut off */
+#define DECISION_TEXT_BYTES 64
+
+struct decision {
+    uint64_t index, term;
+    /* When the leader proposed the entry. The owner of the list defines the clock. */
+    int64_t time_us;
+    enum decision_kind kind;
+    /* The number of the task, and of its service. Each is 0 if there is none. */
+    uint64_t task, service;
+    /* Labels for people. Each is empty if the kind has none. */
+    char name[DECISION_NAME_BYTES], drone[DECISION_NAME_BYTES], former[DECISION_NAME_BYTES];
+    /* How a failed program has ended. Both are 0 if it could not be started. */
+    int exit_code, signal;
+    /* What the entry does, in a few words. */
+    char text[DECISION_TEXT_BYTES];
+};
+extern const struct hive_json_field decision_fields[];
+
+#define DECISIONS_KEPT 512 /* a full list drops its oldest quarter */
+
+/* A list in the order of the indexes. It starts zeroed. */
+struct decisions {
+    struct decision *items; /* owned */
+    size_t count;
+};
+
+void decisions_finish(struct decisions *decisions);
+
+/* Inserts a decision, and returns its place, which is valid until the next call. Returns NULL if the list has
+ * that index already. The earlier of the two times is then kept, because a follower's idea of the leader's
+ * clock is late by the delay of its link. */
+const struct decision *decisions_add(struct decisions *decisions, const struct decision *decision);
+
+/* Returns the decision with this index, or NULL. */
+const struct decision *decisions_find(const struct decisions *decisions, uint64_t index);
+
+/* Returns the newest decision of this kind, or NULL. */
+const struct decision *decisions_last(const struct decisions *decisions, enum decision_kind kind);
+
+/* The answer to GET /decisions. Its times are on the clock of the queen, as in struct hive_event_list. */
+struct decisions_answer {
+    char address[HIVE_ADDRESS_BYTES];
+    char clock[HIVE_EVENT_CLOCK_BYTES];
+    int64_t now_us;
+    struct decision *items; /* owned; release with hive_json_finish */
+    size_t count;
+};
+extern const struct hive_json_field decisions_answer_fields[];
+
+/* ---- decision_lines.c: the lines that hivetop and 'launcher events' show ---- */
+
+/* Returns true if people are told of this decision. */
+bool decision_has_line(const struct decision *decision);
+
+/* Returns the earlier decision of the list whose line `decision` takes over, or NULL if it begins a line. */
+const struct decision *decisions_previous_in_line(const struct decisions *decisions,
+                                                  const struct decision *decision);
+
+/* Writes the sentence of the line that ends with `decision`. The story names the leader and the fault that
+ * came before, and must be on the same clock as the decisions. */
+void decisions_describe(const struct decisions *decisions, const struct decision *decision,
+                        const struct hive_story *story, char *text, size_t bytes);
+
+#endif
