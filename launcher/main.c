@@ -132,8 +132,7 @@ static const struct hive_command verbs[] = {
      .examples = "eval \"$(launcher env)\"\n    Use the cluster from this shell\n",
      .run = verb_run},
     {.name = "events",
-     .summary =
-         "Show what happened, merged from all queens: votes, elections, and what was done to nodes and links",
+     .summary = "Show what happened: votes, elections, faults, and the starts and moves of services",
      .synopsis = "",
      .description = "Queens remember some hundred events, but only until they are restarted.",
      .options = show_options,

@@ -76,3 +76,31 @@ struct quorum quorum_of(const struct survey *status, const char *name)
     quorum.is_voter = !queen || !queen->is_answered || survey_is_voter(queen);
     return quorum;
 }
+
+#define QUEEN_TIMEOUT_MS   1000
+#define QUEEN_ANSWER_BYTES (1024L * 1024)
+
+void cluster_status_ask_queens(const struct hive_cluster_file *cluster_file, const char *path,
+                               hive_http_done *done, void *context)
+{
+    struct hive_http_client *client = hive_http_client_create();
+    char token[HIVE_TOKEN_BYTES] = ""; /* queens on other hosts ask for it */
+    hive_cluster_file_token(cluster_file, token, NULL);
+    for (size_t i = 0; i < cluster_file->node_count; i++) {
+        const struct hive_cluster_file_node *node = &cluster_file->nodes[i];
+        char url[HIVE_ADDRESS_BYTES + 32];
+        if (node->role != HIVE_ROLE_QUEEN || node->state != HIVE_NODE_RUNNING)
+            continue;
+        snprintf(url, sizeof url, "http://%s%s", node->address, path);
+        hive_http_client_start(client,
+                               &(struct hive_http_request){.method = "GET",
+                                                           .url = url,
+                                                           .token = token,
+                                                           .timeout_ms = QUEEN_TIMEOUT_MS,
+                                                           .response_bytes = QUEEN_ANSWER_BYTES},
+                               done, context);
+    }
+    while (hive_http_client_pending(client))
+        hive_http_client_wait(client, NULL, 0, QUEEN_TIMEOUT_MS);
+    hive_http_client_destroy(client);
+}

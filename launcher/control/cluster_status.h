@@ -37,4 +37,8 @@ struct quorum quorum_of(const struct survey *status, const char *name);
  * counts until it has rejoined. */
 bool quorum_survives(const struct quorum *quorum, bool is_removal);
 
+/* Requests `path` from each queen that runs, and returns when `done` has got all answers and failures. */
+void cluster_status_ask_queens(const struct hive_cluster_file *cluster_file, const char *path,
+                               hive_http_done *done, void *context);
+
 #endif

@@ -10,7 +10,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/json.h"
 #include "base/parse.h"
 #include "base/user_locale.h"
 #include "client/replication_events.h"
@@ -27,6 +26,7 @@
 #include "hive/memory.h"
 #include "hive/process.h"
 #include "systems/system.h"
+#include "verbs/event_list.h"
 #include "verbs/verbs.h"
 
 #define TIMEOUT_MS      1000
@@ -35,7 +35,6 @@
 #define SETTLED_MS      1000
 #define DIAGRAM_COLUMNS 80
 #define DIAGRAM_ROWS    40
-#define ANSWER_BYTES    (1024L * 1024)
 
 struct why {
     struct verb *verb;
@@ -66,30 +65,11 @@ static void take_answer(struct hive_http_response *response, void *context)
  * again. */
 static void gather(struct why *why)
 {
-    struct hive_http_client *client = hive_http_client_create();
     const struct hive_cluster_file *cluster_file = &why->verb->cluster_file;
-    char token[HIVE_TOKEN_BYTES] = ""; /* queens on other hosts ask for it */
-    hive_cluster_file_token(cluster_file, token, NULL);
     hive_story_finish(&why->story);
     for (size_t i = 0; i < cluster_file->event_count; i++)
         hive_story_add(&why->story, &cluster_file->events[i]);
-    for (size_t i = 0; i < cluster_file->node_count; i++) {
-        const struct hive_cluster_file_node *node = &cluster_file->nodes[i];
-        char url[HIVE_ADDRESS_BYTES + 32];
-        if (node->role != HIVE_ROLE_QUEEN || node->state != HIVE_NODE_RUNNING)
-            continue;
-        snprintf(url, sizeof url, "http://%s/events", node->address);
-        hive_http_client_start(client,
-                               &(struct hive_http_request){.method = "GET",
-                                                           .url = url,
-                                                           .token = token,
-                                                           .timeout_ms = TIMEOUT_MS,
-                                                           .response_bytes = ANSWER_BYTES},
-                               take_answer, why);
-    }
-    while (hive_http_client_pending(client))
-        hive_http_client_wait(client, NULL, 0, TIMEOUT_MS);
-    hive_http_client_destroy(client);
+    cluster_status_ask_queens(cluster_file, "/events", take_answer, why);
     while (hive_story_add_lost_leader(&why->story, true) || hive_story_settle(&why->story))
         continue;
 }
@@ -117,15 +97,8 @@ static void gather_until_decided(struct why *why)
 static void print_json(const struct why *why, const struct hive_event *const *chain, size_t count)
 {
     struct hive_buffer json = {0};
-    static const struct hive_event empty;
-    for (size_t i = 0; i < count; i++) {
-        char text[512];
-        hive_story_describe(&why->story, chain[i], text, sizeof text);
-        hive_buffer_append_text(&json, i ? ",{" : "{");
-        hive_json_append_fields(&json, hive_event_fields, &empty, chain[i]);
-        json_append_text(&json, "text", text);
-        hive_buffer_append_text(&json, "}");
-    }
+    for (size_t i = 0; i < count; i++)
+        event_list_append(&json, &why->story, chain[i]);
     printf("{\"events\":[%s]}\n", json.size ? json.data : "");
     hive_buffer_finish(&json);
 }
@@ -165,17 +138,6 @@ static bool print_diagram(const struct why *why, const struct hive_event *outcom
     hive_buffer_finish(&text);
     election_finish(&election);
     return is_drawn;
-}
-
-static void print_times(const struct why *why, const struct hive_event *const *events, size_t count)
-{
-    int64_t offset_ms = hive_clock_offset_ms();
-    for (size_t i = 0; i < count; i++) {
-        char text[512], time[HIVE_CLOCK_TEXT_BYTES];
-        hive_story_describe(&why->story, events[i], text, sizeof text);
-        hive_clock_format_local(events[i]->time_us / 1000 + offset_ms, time);
-        printf("%s  %s\n", time, text);
-    }
 }
 
 /* ---- the verbs ---- */
@@ -253,15 +215,7 @@ int events_run(struct verb *verb)
 {
     struct why why = {.verb = verb};
     gather_until_decided(&why);
-    const struct hive_event *events[HIVE_STORY_EVENTS];
-    size_t count = 0;
-    for (size_t i = 0; i < why.story.count; i++)
-        if (why.story.items[i].kind != HIVE_EVENT_VOTERS)
-            events[count++] = &why.story.items[i];
-    if (verb->is_json)
-        print_json(&why, events, count);
-    else
-        print_times(&why, events, count);
+    event_list_print(verb, &why.story);
     return finish(&why, HIVE_EXIT_OK);
 }
 
