@@ -68,7 +68,10 @@ static int add_row(struct cli_table *table, const cJSON *json, const cJSON *entr
         add_usage(table, &task);
     cli_table_add(table, "%s", cli_task_drone(&task));
     cli_table_add(table, "%s", cli_or_dash(hive_task_label(&task)));
-    cli_table_add(table, "%s", cli_or_dash(task.text));
+    bool is_logged_text = strcmp(task.kind, "text") == 0 && hive_task_is(&task, "succeeded");
+    bool is_for_person = isatty(STDOUT_FILENO); /* scripts read the text itself */
+    cli_table_add(table, "%s%s", is_logged_text && is_for_person ? "(only logged, not run) " : "",
+                  cli_or_dash(task.text));
     return result;
 }
 
