@@ -13,6 +13,7 @@
 #include "model/action.h"
 #include "model/format.h"
 #include "model/model.h"
+#include "model/submission.h"
 #include "model/summary.h"
 #include "source/poller.h"
 #include "ui/store.h"
@@ -147,19 +148,23 @@ static void report_action(struct action_request *request, const struct result *r
     client->ui->status.repeats_event = !is_new;
 }
 
-static void report_task(struct action_client *client, const struct result *result)
+/* The request's action has the name of the program, and says whether it is the example. */
+static void report_task(const struct action_request *request, const struct result *result)
 {
+    struct action_client *client = request->client;
+    const char *name = request->action.other;
     char id[HIVE_ID_BYTES];
     if (result->is_done) {
         read_field(result, "id", id, sizeof id);
-        ui_set_status(client->ui, client->model, EVENT_GOOD, "%s submitted", id);
-        model_take_event(client->model, EVENT_INFO, "%s submitted by you", id);
+        ui_set_status(client->ui, client->model, EVENT_GOOD, "%s submitted as %s; t and o show its output",
+                      name, id);
+        if (!request->action.is_service) /* a service gets its line once it runs */
+            model_take_event(client->model, EVENT_INFO, "%s submitted by you: %s", id, name);
         return;
     }
-    const char *outcome =
-        result->is_unknown ? "the task may or may not have been submitted" : "the task was not submitted";
-    ui_set_status(client->ui, client->model, EVENT_BAD, "%s: %s", outcome, result->problem);
-    model_take_event(client->model, EVENT_BAD, "%s: %s", outcome, result->problem);
+    const char *outcome = result->is_unknown ? "may or may not have been submitted" : "was not submitted";
+    ui_set_status(client->ui, client->model, EVENT_BAD, "%s %s: %s", name, outcome, result->problem);
+    model_take_event(client->model, EVENT_BAD, "%s %s: %s", name, outcome, result->problem);
 }
 
 static void finish_request(struct action_request *request, const struct result *result)
@@ -172,7 +177,7 @@ static void finish_request(struct action_request *request, const struct result *
     if (request->action.kind)
         report_action(request, result);
     else
-        report_task(client, result);
+        report_task(request, result);
     poller_speed_up(client->poller, client->model->now_ms);
     hive_call_finish(request->call);
     request->call = NULL;
@@ -296,16 +301,27 @@ void action_client_act(struct action_client *client, const struct action *action
         send_action(client, &actions[i]);
 }
 
-void action_client_submit(struct action_client *client, const char *text)
+void action_client_submit(struct action_client *client, const char *command)
 {
     const struct node *leader = find_leader(client);
+    bool is_example = !command[strspn(command, " ")];
+    int replicas = leader ? example_replicas(client->model, leader) : 0;
+    if (leader && is_example && replicas == 0) {
+        ui_set_status(client->ui, client->model, EVENT_WARNING,
+                      "no drone takes programs now, so the example was not submitted");
+        return;
+    }
     struct action_request *request = leader ? new_request(client) : NULL;
     if (!request)
         return;
     struct hive_buffer body = {0};
-    hive_buffer_append_text(&body, "{\"text\":");
-    hive_json_append_string(&body, text, strlen(text));
-    hive_buffer_append_text(&body, "}");
+    request->action.is_service = is_example;
+    if (is_example) {
+        snprintf(request->action.other, sizeof request->action.other, "%s", EXAMPLE_NAME);
+        example_request(replicas, &body);
+    } else {
+        command_request(command, request->action.other, &body);
+    }
     ui_set_status(client->ui, client->model, EVENT_INFO, "submitting to %s", leader->name);
     ask_queens(request, leader, "/submit_task", &body);
     hive_buffer_finish(&body);

@@ -39,7 +39,7 @@ void action_client_finish(struct action_client *client);
 /* Sends actions of one kind at the same time. They share one status. */
 void action_client_act(struct action_client *client, const struct action *actions, size_t count);
 
-/* Submits a task with this text, in UTF-8. */
-void action_client_submit(struct action_client *client, const char *text);
+/* Submits a job that runs this shell command, in UTF-8, or the example service if the command is blank. */
+void action_client_submit(struct action_client *client, const char *command);
 
 #endif

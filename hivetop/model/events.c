@@ -147,14 +147,37 @@ void events_add_from_story(struct events *events, const struct hive_event *from,
     snprintf(event->text, sizeof event->text, "%s", text);
 }
 
+static void remove_at(struct events *events, size_t at)
+{
+    events->count--;
+    memmove(&events->items[at], &events->items[at + 1], (events->count - at) * sizeof *events->items);
+}
+
+void events_add_from_decision(struct events *events, const struct decision *decision,
+                              const struct decision *previous, enum event_level level, const char *text)
+{
+    for (size_t i = events->count; previous && i-- > 0;) {
+        if (events->items[i].decision == previous->index) {
+            remove_at(events, i);
+            break;
+        }
+    }
+    struct event *event = insert(events, decision->time_us);
+    if (!event)
+        return;
+    event->time_ms = decision->time_us / 1000;
+    event->level = level;
+    event->decision = decision->index;
+    snprintf(event->text, sizeof event->text, "%s", text);
+}
+
 void events_take_back(struct events *events, int64_t time_ms, const char *node)
 {
     for (size_t i = events->count; i-- > 0;) {
         const struct event *event = &events->items[i];
         if (event->kind != EVENT_LOST || event->time_ms != time_ms || strcmp(event->node, node) != 0)
             continue;
-        events->count--;
-        memmove(&events->items[i], &events->items[i + 1], (events->count - i) * sizeof *events->items);
+        remove_at(events, i);
         return;
     }
 }

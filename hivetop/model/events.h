@@ -45,6 +45,8 @@ struct event {
     uint64_t term;
     /* A candidacy at the request of the leader, and one at the request of a leader that was removed. */
     bool is_handover, follows_removal;
+    /* The log index of the decision that the event describes, or 0. */
+    uint64_t decision;
 };
 
 struct events {
@@ -64,6 +66,10 @@ void events_add(struct events *events, int64_t time_ms, enum event_level level, 
 /* The same for an event of the story. */
 void events_add_from_story(struct events *events, const struct hive_event *event, enum event_level level,
                            enum event_kind kind, const char *text);
+
+/* Inserts the line of a decision, and removes that of `previous`, which may be NULL. */
+void events_add_from_decision(struct events *events, const struct decision *decision,
+                              const struct decision *previous, enum event_level level, const char *text);
 
 /* Removes the EVENT_LOST of `node` that was added with this time, so that one with the cause can replace
  * it. */

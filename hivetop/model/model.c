@@ -35,6 +35,8 @@ void model_finish(struct model *model)
     free(model->nodes);
     events_finish(&model->events);
     hive_story_finish(&model->story);
+    decisions_finish(&model->decisions);
+    free(model->task_names);
     timeline_finish(&model->timeline);
     *model = (struct model){0};
 }
@@ -486,10 +488,12 @@ static bool has_left(const struct model *model, const char *address)
 
 /* A leader removes a drone that has been suspect for too long, and its tasks are lost. Only two answers of
  * one leader in one term are compared: followers are not asked for their drones. All drones of one answer
- * are one event, as there may be thousands. */
-static void report_lost_drones(struct model *model, const struct hive_health *before,
-                               const struct hive_health *now)
+ * are one event, as there may be thousands. It has the time of the earlier answer, so that it comes before
+ * the moves that follow from it. */
+static void report_lost_drones(struct model *model, const struct node *leader, const struct hive_health *now)
 {
+    const struct hive_health *before = &leader->health;
+    int64_t before_ms = model->unix_ms - (model->now_ms - leader->answered_ms);
     if (before->raft_state != HIVE_RAFT_LEADER || now->raft_state != HIVE_RAFT_LEADER ||
         before->term != now->term || hive_health_process(before) != hive_health_process(now))
         return;
@@ -507,9 +511,8 @@ static void report_lost_drones(struct model *model, const struct hive_health *be
             snprintf(who, sizeof who, "%lld drones", drones);
     }
     if (drones > 0)
-        events_add(&model->events, model->unix_ms, EVENT_BAD, EVENT_OTHER, NULL,
-                   "%s %s lost with %lld task%s", who, drones == 1 ? "was" : "were", tasks,
-                   tasks == 1 ? "" : "s");
+        events_add(&model->events, before_ms, EVENT_BAD, EVENT_OTHER, NULL, "%s %s lost with %lld task%s",
+                   who, drones == 1 ? "was" : "were", tasks, tasks == 1 ? "" : "s");
 }
 
 /* Also from two answers of a leader. */
@@ -582,7 +585,7 @@ void model_take_health(struct model *model, struct node *node, struct health_rep
     model_report_transitions(model, node, health);
     if (!model_supports(model, SYSTEM_EVENTS))
         model_observe(model, node, report);
-    report_lost_drones(model, &node->health, health);
+    report_lost_drones(model, node, health);
     report_drains(model, &node->health, health);
     bool has_gap = model_has_gap(model, node);
     if (node->condition == CONDITION_UP && hive_health_process(health) != node->up_process)

@@ -111,11 +111,12 @@ struct node {
      * the queen's clock for events: see poller_take_offset. */
     uint64_t events_taken;
     int64_t events_process, events_offset_us, events_trip_us;
-    /* The poller's round in which they were requested last. */
-    int64_t events_round;
+    /* The poller's rounds in which they, and the queen's decisions, were requested last. */
+    int64_t events_round, decisions_round;
 };
 
 struct model;
+struct task_list;
 
 /* Everything that changes a model, so that it can be recorded and repeated. recording.c has the table of
  * all kinds. */
@@ -137,6 +138,8 @@ enum update_kind {
     UPDATE_SYSTEM,         /* text: its name */
     UPDATE_NAME,           /* node, text */
     UPDATE_LOAD,           /* load */
+    UPDATE_DECISIONS,      /* node, decisions, count */
+    UPDATE_TASK_NAMES,     /* task_names, count */
     UPDATE_KINDS
 };
 
@@ -158,6 +161,9 @@ struct update {
     /* Their times are unix times. */
     const struct hive_event *events;
     size_t event_count;
+    const struct decision *decisions;
+    const struct task_name *task_names;
+    size_t count;
 };
 
 /* Called before the update is applied. */
@@ -202,6 +208,13 @@ struct model {
     struct events events;
     /* What the queens and the launcher have reported of elections and their causes, with unix times. */
     struct hive_story story;
+    /* What the queens have decided about drones and programs, with unix times, and the `log_group` of those
+     * queens. */
+    struct decisions decisions;
+    char decisions_group[HIVE_CLUSTER_ID_BYTES];
+    /* Owned; by number. */
+    struct task_name *task_names;
+    size_t task_name_count;
     /* The launcher reports what it does, so nothing of that is guessed here; and the number of its last
      * event. */
     bool has_launcher_events;
@@ -280,6 +293,25 @@ void model_take_action_failed(struct model *model, const struct action *action, 
 
 /* Events of a queen, with unix times, in order. */
 void model_take_story(struct model *model, struct node *node, const struct hive_event *events, size_t count);
+
+/* Returns the queen to ask for decisions: the leader or, if that reports none, the queen with the newest
+ * one. Returns NULL if no queen reports any. */
+const struct node *model_decision_source(const struct model *model);
+
+/* Returns the index of the last decision that the model has of this queen's cluster, or 0. */
+uint64_t model_decisions_taken(const struct model *model, const struct node *queen);
+
+/* Takes decisions that this queen has reported, with unix times, in order. Their lines become events. */
+void model_take_decisions(struct model *model, const struct node *queen, const struct decision *decisions,
+                          size_t count);
+
+/* Takes the names of tasks that the model does not know yet. model_name_running_tasks finds them in a list,
+ * for the tasks that the drones report. */
+void model_take_task_names(struct model *model, const struct task_name *names, size_t count);
+void model_name_running_tasks(struct model *model, const struct task_list *list);
+
+/* Returns the name of a task that a drone runs, or NULL if it is not known. */
+const char *model_task_name(const struct model *model, uint64_t number);
 
 /* Any other event, at the present time. */
 void model_take_event(struct model *model, enum event_level level, const char *format, ...)

@@ -483,6 +483,8 @@ void task_reason(const struct task *task, int64_t now_ms, char *text, size_t byt
     else if (task->state == TASK_PENDING && task->restart_ms && left_ms > 0)
         snprintf(text, bytes, "%s%snext attempt in %llds", detail, *detail ? ", " : "",
                  (long long)(left_ms + 999) / 1000);
+    else if (task->state == TASK_SUCCEEDED && strcmp(task->kind, "text") == 0)
+        snprintf(text, bytes, "only logged, not run");
     else if (task->waiting_for[0])
         snprintf(text, bytes, "%s", task->waiting_for);
     else if (task->state == TASK_PENDING && !detail[0]) /* a long listing does not say more */

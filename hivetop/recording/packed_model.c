@@ -205,6 +205,8 @@ void snapshot_save(const struct model *model, struct hive_buffer *out)
     copy.nodes = NULL;
     copy.events.items = NULL;
     copy.story.items = NULL;
+    copy.decisions.items = NULL;
+    copy.task_names = NULL;
     copy.timeline = (struct timeline){0};
     copy.listener = NULL;
     copy.listener_context = NULL;
@@ -213,6 +215,8 @@ void snapshot_save(const struct model *model, struct hive_buffer *out)
         put_node(out, model->nodes[i]);
     put_list(out, model->events.items, model->events.count, sizeof *model->events.items);
     put_list(out, model->story.items, model->story.count, sizeof *model->story.items);
+    put_list(out, model->decisions.items, model->decisions.count, sizeof *model->decisions.items);
+    put_list(out, model->task_names, model->task_name_count, sizeof *model->task_names);
     put_timeline(out, &model->timeline);
 }
 
@@ -227,6 +231,9 @@ void snapshot_load(const struct hive_buffer *snapshot, struct model *model)
         model->nodes[i] = get_node(&in);
     model->events.items = get_list(&in, EVENT_CAPACITY, sizeof *model->events.items, &model->events.count);
     model->story.items = get_list(&in, HIVE_STORY_EVENTS, sizeof *model->story.items, &model->story.count);
+    model->decisions.items =
+        get_list(&in, DECISIONS_KEPT, sizeof *model->decisions.items, &model->decisions.count);
+    model->task_names = get_list(&in, 0, sizeof *model->task_names, &model->task_name_count);
     get_timeline(&in, &model->timeline);
     assert(in.at == in.end);
 }

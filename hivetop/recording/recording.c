@@ -125,6 +125,8 @@ static int apply_to_node(struct recording_reader *reader, enum recording_type ty
         model_take_stopped(model, node, line->flag);
     else if (type == RECORDING_STORY)
         model_take_story(model, node, line->events, line->event_count);
+    else if (type == RECORDING_DECISIONS)
+        model_take_decisions(model, node, line->decisions, line->decision_count);
     else if (type == RECORDING_NAME && line->text)
         model_take_name(model, node, line->text);
     return 0;
@@ -187,6 +189,7 @@ static int apply_line(struct recording_reader *reader, enum recording_type type,
     case RECORDING_TRANSITION:
     case RECORDING_STOPPED:
     case RECORDING_STORY:
+    case RECORDING_DECISIONS:
     case RECORDING_NAME:
         return apply_to_node(reader, type, line, json, error);
     case RECORDING_ACTION:
@@ -199,6 +202,9 @@ static int apply_line(struct recording_reader *reader, enum recording_type type,
     case RECORDING_LAUNCHER:
         model_take_launcher(model, line->flag);
         model_take_suspension(model, line->is_suspended);
+        break;
+    case RECORDING_TASK_NAMES:
+        model_take_task_names(model, line->task_names, line->task_name_count);
         break;
     case RECORDING_LOAD:
         model_take_load(model, &line->load);

@@ -29,6 +29,8 @@ static const enum recording_type types[UPDATE_KINDS] = {
     [UPDATE_NAME]           = RECORDING_NAME,
     [UPDATE_LOAD]           = RECORDING_LOAD,
     [UPDATE_USAGE]          = RECORDING_USAGE,
+    [UPDATE_DECISIONS]      = RECORDING_DECISIONS,
+    [UPDATE_TASK_NAMES]     = RECORDING_TASK_NAMES,
 };
 /* clang-format on */
 
@@ -61,6 +63,10 @@ void recording_write(struct recording_writer *writer, const struct model *model,
                                   .text = update->text,
                                   .events = update->events,
                                   .event_count = update->event_count,
+                                  .decisions = update->decisions,
+                                  .decision_count = update->count,
+                                  .task_names = update->task_names,
+                                  .task_name_count = update->count,
                                   .health = update->health,
                                   .usage = update->usage,
                                   .details = update->action,
@@ -192,6 +198,24 @@ static void write_story(struct recording_writer *writer, const struct model *mod
     free(events);
 }
 
+/* Records the decisions as if one queen of their cluster had reported them all, and the names of tasks. */
+static void write_programs(struct recording_writer *writer, const struct model *model)
+{
+    struct update decisions = {
+        .kind = UPDATE_DECISIONS, .decisions = model->decisions.items, .count = model->decisions.count};
+    for (size_t i = 0; i < model->queen_count && !decisions.node; i++) {
+        if (model_decisions_taken(model, model->nodes[i]))
+            decisions.node = model->nodes[i];
+    }
+    if (decisions.node)
+        recording_write(writer, model, &decisions);
+    if (model->task_name_count)
+        recording_write(writer, model,
+                        &(struct update){.kind = UPDATE_TASK_NAMES,
+                                         .task_names = model->task_names,
+                                         .count = model->task_name_count});
+}
+
 void recording_start_file(struct recording_writer *writer, const struct model *model)
 {
     recording_start(writer, model);
@@ -201,4 +225,5 @@ void recording_start_file(struct recording_writer *writer, const struct model *m
         write_answer(writer, model, model->nodes[i]);
     for (size_t i = 0; i < model->queen_count; i++)
         write_story(writer, model, model->nodes[i]);
+    write_programs(writer, model);
 }

@@ -14,6 +14,8 @@ unsigned events_explain(const struct press *press)
 {
     const struct event *list[EVENT_CAPACITY];
     size_t count = ui_events(press->ui, press->model, list), at = ui_selected_event(press->ui, list, count);
+    if (at < count && list[at]->decision)
+        return raft_log_open_at(press, list[at]->decision);
     if (at == count || !list[at]->has_causes)
         return press_reply(press, EVENT_INFO, "what led to this event is not known");
     press->ui->selection.event_serial = list[at]->serial; /* it stays selected if newer events arrive */

@@ -1,5 +1,5 @@
 /* The screen that shows the queens' Raft logs, above a list of what their entries hold. It shows the ends of
- * the logs, the place where they diverge, or a repair, in which a queen dropped entries that conflicted with
+ * the logs, the place where they diverge, a decision, or a repair, in which a queen dropped entries that conflicted with
  * the leader's. */
 #include <inttypes.h>
 #include <sys/param.h>
@@ -8,9 +8,10 @@
 #include "ui/raft_log.h"
 #include "views/raft_log.h"
 
-#define TERM_COLUMNS 6
-#define TEXT_COLUMNS 32
-#define KEPT_ROWS    3 /* the rows that dropped entries leave for the entries that replaced them */
+#define TERM_COLUMNS     6
+#define TEXT_COLUMNS     32
+#define DECISION_CONTEXT 3 /* the entries that are listed before a decision */
+#define KEPT_ROWS        3 /* the rows that dropped entries leave for the entries that replaced them */
 
 struct shown {
     /* The repair that is shown, counted from 1 for the newest. 0 shows the logs as they are now. */
@@ -19,10 +20,20 @@ struct shown {
      * there. */
     int64_t newest_us;
     bool has_divergence;
+    /* The index of the decision that the user has asked for, or 0. */
+    uint64_t decision;
     /* The drawn logs and the first index in the list, from the layout. */
     struct log_strip strip;
     uint64_t first;
 };
+
+/* Returns the index of the entry that began the last move, if that is newer than `repair`, which may be
+ * NULL. Returns 0 otherwise. */
+static uint64_t find_move(const struct model *model, const struct hive_event *repair)
+{
+    const struct decision *move = decisions_last(&model->decisions, DECISION_REASSIGNED);
+    return move && (!repair || move->time_us > repair->time_us) ? move->index : 0;
+}
 
 static void layout(struct ui *ui, void *state, struct view *view)
 {
@@ -31,7 +42,8 @@ static void layout(struct ui *ui, void *state, struct view *view)
     uint64_t divergence = raft_log_divergence(ui, view->model), last = raft_log_last_index(view->model);
     view_layout_panels(ui, NULL, view);
     if (shown->newest_us != (newest ? newest->time_us : 0) || shown->has_divergence != (divergence != 0))
-        shown->back = newest && !divergence;
+        shown->back = newest && !divergence && !shown->decision && !find_move(view->model, newest);
+    ui->has_seen_move |= decisions_last(&view->model->decisions, DECISION_MOVED) != NULL;
     shown->newest_us = newest ? newest->time_us : 0;
     shown->has_divergence = divergence != 0;
 
@@ -42,6 +54,8 @@ static void layout(struct ui *ui, void *state, struct view *view)
     int rows = view->panels.body.rows - queens->count - 4; /* two headings, the indexes and an empty row */
     uint64_t listed = (uint64_t)MIN(MAX(rows, 1), HIVE_LOG_ENTRIES);
     shown->first = last > listed ? last - listed + 1 : 1;
+    if (!drop && shown->decision && shown->decision < shown->first + DECISION_CONTEXT)
+        shown->strip.focus = MAX(shown->decision, DECISION_CONTEXT + 1) - DECISION_CONTEXT;
     if (shown->strip.focus)
         shown->first = shown->strip.focus;
     if (ui->raft_log)
@@ -61,7 +75,9 @@ struct list {
 static void add_row(struct list *list, uint64_t index, uint64_t term, enum style style, const char *state)
 {
     struct area row = list->area;
-    const char *text = raft_log_text(list->view->ui, index, term);
+    const struct decision *decision = decisions_find(&list->view->model->decisions, index);
+    bool is_decision = decision && decision->term == term;
+    const char *text = is_decision ? decision->text : raft_log_text(list->view->ui, index, term);
     char number[FORMAT_BYTES];
     if (row.rows < 1)
         return;
@@ -73,8 +89,9 @@ static void add_row(struct list *list, uint64_t index, uint64_t term, enum style
     if (term)
         cells_put(list->cells, column, row.row, TERM_COLUMNS - 1, view_term_style(term), number);
     column += TERM_COLUMNS;
-    cells_put(list->cells, column, row.row, MIN(TEXT_COLUMNS, row.columns - column),
-              text ? STYLE_NORMAL : STYLE_DIM, text ? text : "not known");
+    enum style text_style = is_decision && decision_has_line(decision) ? STYLE_HEADING : STYLE_NORMAL;
+    cells_put(list->cells, column, row.row, MIN(TEXT_COLUMNS - 1, row.columns - column),
+              text ? text_style : STYLE_DIM, text ? text : "not known");
     column += TEXT_COLUMNS;
     cells_put(list->cells, column, row.row, row.columns - column, style, state);
 }
@@ -183,6 +200,7 @@ static unsigned take_key(const struct press *press)
     struct shown *shown = press->state;
     if (press->code != KEYS_LEFT && press->code != KEYS_RIGHT)
         return REACTION_NOT_MINE;
+    shown->decision = 0;
     if (press->code == KEYS_RIGHT)
         shown->back = MAX(shown->back - 1, 0);
     else if (raft_log_drop(press->model, NULL, shown->back + 1))
@@ -195,6 +213,13 @@ static unsigned take_key(const struct press *press)
 unsigned raft_log_toggle(const struct press *press)
 {
     return picture_toggle(press, &raft_log_screen);
+}
+
+unsigned raft_log_open_at(const struct press *press, uint64_t decision)
+{
+    picture_toggle(press, &raft_log_screen);
+    ((struct shown *)press->ui->top->state)->decision = decision;
+    return REACTION_NONE;
 }
 
 const struct screen raft_log_screen = {

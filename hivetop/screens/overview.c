@@ -221,7 +221,7 @@ static const struct key keys[] = {
     {{'W'},         "W",     "Slow motion", "slow motion: v then shows each message (on/off)", CHANGE, actions_toggle_slow,
                              .needs = SYSTEM_SLOW_MOTION},
     {{'O'},         "O",     "Load",      "load from a client: light, heavy, off", CHANGE, actions_next_load},
-    {{'S'},         "S",     "Submit",    "type and submit a text task", CHANGE_ALL, prompt_task,
+    {{'S'},         "S",     "Submit",    "run a command, or an example, on the drones", CHANGE_ALL, prompt_task,
                              .needs = SYSTEM_TASKS},
 
     {{KEYS_ENTER},  "Enter", "Details",   "details of the node; of an event, what led to it", LOOK, details_toggle},

@@ -1,4 +1,4 @@
-/* The prompts that every screen has: for a text task, a note, and the name of a recording. */
+/* The prompts that every screen has: for a command that a drone runs, a note, and the name of a recording. */
 #include "screens/screens.h"
 
 /* The reaction that Enter requests for the typed text, and the status that Escape shows. */
@@ -15,14 +15,28 @@ static unsigned type(const struct press *press)
     if (press->code != KEYS_ENTER)
         return REACTION_NONE;
     memcpy(press->ui->request.text, press->text, UI_INPUT_BYTES);
-    return REACTION_BACK | (press->text[0] ? purpose->reaction : REACTION_NONE);
+    bool has_default = purpose->reaction == REACTION_SUBMIT; /* the example */
+    return REACTION_BACK | (press->text[0] || has_default ? purpose->reaction : REACTION_NONE);
 }
 
-#define PROMPT                                                                                               \
+#define PROMPT_DRAWN_BY(function)                                                                            \
     SCREEN_PROMPT, .state_bytes = sizeof(struct purpose), .text_bytes = UI_INPUT_BYTES, .answers = "\r",     \
-                   .key = type, .draw = view_prompt
+                   .key = type, .draw = (function)
+#define PROMPT PROMPT_DRAWN_BY(view_prompt)
 
-static const struct screen task_prompt = {PROMPT, .title = "text task: "};
+/* Draws the prompt for a command. While it is empty, it says what Enter alone does. */
+static void draw_command(const struct view *view, const void *state, struct cells *cells)
+{
+    struct area area = view->panels.prompt;
+    view_prompt(view, state, cells);
+    if (view->ui->top->text[0] || cells->cursor_column < 0)
+        return;
+    int column = cells->cursor_column + 1;
+    cells_put(cells, column, area.row, area.column + area.columns - column, STYLE_DIM,
+              "a shell command, or Enter alone for an example service");
+}
+
+static const struct screen task_prompt = {PROMPT_DRAWN_BY(draw_command), .title = "run on a drone: "};
 static const struct screen note_prompt = {PROMPT, .title = "note: "};
 static const struct screen save_prompt = {PROMPT, .title = "save the last hour as: "};
 

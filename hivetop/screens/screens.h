@@ -50,6 +50,8 @@ unsigned events_explain(const struct press *press);
 unsigned election_toggle(const struct press *press);
 /* Opens or closes the picture of the Raft logs. */
 unsigned raft_log_toggle(const struct press *press);
+/* Opens the Raft logs at the decision with this index. They must not be open. */
+unsigned raft_log_open_at(const struct press *press, uint64_t decision);
 /* Handles the search keys of the main screen, which find a node or an event. */
 unsigned overview_find(const struct press *press);
 

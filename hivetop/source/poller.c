@@ -30,7 +30,7 @@
 #define PATIENT_MS 250 /* if a round takes longer, some nodes are far away or down */
 
 /* Only a signed request gets the hashes of a queen's log. */
-enum poll_kind { POLL_HEALTH, POLL_BEFORE_SIGNING, POLL_SIGNED_HEALTH, POLL_EVENTS };
+enum poll_kind { POLL_HEALTH, POLL_BEFORE_SIGNING, POLL_SIGNED_HEALTH, POLL_EVENTS, POLL_DECISIONS };
 
 struct poll {
     struct poller *poller;
@@ -160,6 +160,21 @@ static void take_events(struct poller *poller, struct node *node, const struct h
     hive_event_list_finish(&list);
 }
 
+/* The queen's events are taken first, so its offset is known. */
+static void take_decisions(struct poller *poller, const struct node *node,
+                           const struct hive_http_response *response)
+{
+    struct decisions_answer answer = {0};
+    if (hive_json_parse(response->body.data ? response->body.data : "", response->body.size,
+                        decisions_answer_fields, &answer, NULL) == 0 &&
+        answer.count > 0) {
+        for (size_t i = 0; i < answer.count; i++)
+            answer.items[i].time_us += node->events_offset_us;
+        model_take_decisions(poller->model, node, answer.items, answer.count);
+    }
+    hive_json_finish(decisions_answer_fields, &answer);
+}
+
 /* The answer to GET /healthz has the number of the last event. */
 static bool has_events(const struct node *node)
 {
@@ -279,6 +294,11 @@ static void finish(struct hive_http_response *response, void *context)
             take_events(poller, node, response);
         return;
     }
+    if (poll->kind == POLL_DECISIONS) {
+        if (response->status == 200)
+            take_decisions(poller, node, response);
+        return;
+    }
     bool is_own_fault =
         response->error_number == -ETIMEDOUT && now_ms > poll->started_ms + poll->timeout_ms + LATE_MS;
     if (is_own_fault || (!poller->model->sys && !recognize(poll, node, response)))
@@ -367,6 +387,9 @@ static void send_poll(struct poll *poll, struct node *node)
     snprintf(url, sizeof url, "http://%s/healthz%s", node->address, query_for(poller, node));
     if (kind == POLL_EVENTS)
         snprintf(url, sizeof url, "http://%s/events?after=%" PRIu64, node->address, node->events_taken);
+    if (kind == POLL_DECISIONS)
+        snprintf(url, sizeof url, "http://%s/decisions?after=%" PRIu64, node->address,
+                 model_decisions_taken(poller->model, node));
     struct hive_http_request request = {
         .method = "GET",
         .url = url,
@@ -429,6 +452,21 @@ static void fetch_events(struct poller *poller, int64_t now_ms)
     }
 }
 
+/* Asks one queen for its new decisions. The sentences name leaders, so that queen's events come first. */
+static void fetch_decisions(struct poller *poller, int64_t now_ms)
+{
+    const struct model *model = poller->model;
+    const struct node *source = model_decision_source(model);
+    if (!source || source->report.last_decision <= model_decisions_taken(model, source))
+        return;
+    struct node *node = model_node(model, source->address);
+    bool has_offset = node->events_trip_us != 0;
+    if (node->is_polled || node->is_due || node->decisions_round == poller->rounds || !has_offset)
+        return;
+    node->decisions_round = poller->rounds;
+    poll_node(poller, node, 0, now_ms, POLL_DECISIONS);
+}
+
 void poller_turn(struct poller *poller, int64_t now_ms)
 {
     struct model *model = poller->model;
@@ -442,6 +480,7 @@ void poller_turn(struct poller *poller, int64_t now_ms)
             poll_node(poller, model->nodes[at], at, now_ms, first_kind(poller, model->nodes[at]));
     }
     fetch_events(poller, now_ms);
+    fetch_decisions(poller, now_ms);
     poller->first_due = poller->node_count == model->node_count
                             ? at
                             : 0; /* nodes were added or removed: their order has changed */

@@ -299,6 +299,10 @@ void tasks_report_services(const struct ui *ui, struct model *model)
     struct tasks *tasks = ui->tasks->is_wanted ? ui->tasks : ui->unfinished;
     if (tasks->has_new_listing && !tasks->is_under_way)
         service_events_take(&ui->unfinished->services, &tasks->list, model);
+    if (tasks->has_new_listing || tasks->named_ms + ui->interval_ms <= model->now_ms) {
+        tasks->named_ms = model->now_ms;
+        model_name_running_tasks(model, &tasks->list);
+    }
     ui->tasks->has_new_listing = ui->unfinished->has_new_listing = false;
 }
 

@@ -65,8 +65,8 @@ struct tasks {
     /* For tasks_report_services: a listing has ended; and, if `is_unfinished`, what it has seen. */
     bool has_new_listing;
     struct service_events services;
-    /* Monotonic: when the tasks have got their usage. */
-    int64_t measured_ms;
+    /* Monotonic: when the tasks have got their usage, and when the model has got their names. */
+    int64_t measured_ms, named_ms;
 
     enum task_order order;
     enum task_filter filter;
@@ -88,7 +88,7 @@ void tasks_finish(struct tasks *tasks);
  * or not at all. */
 int tasks_turn(struct tasks *tasks, const struct ui *ui);
 
-/* Adds the events of services, from whichever list has been fetched. */
+/* Adds the events of services and the names of running tasks, from whichever list has been fetched. */
 void tasks_report_services(const struct ui *ui, struct model *model);
 
 /* The selected task stays only if it fits. */

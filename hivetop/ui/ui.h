@@ -37,7 +37,7 @@ enum reaction {
     REACTION_NOT_MINE = 1 << 1, /* pass the key on */
     REACTION_QUIT = 1 << 2,     /* and perhaps stop the cluster: `is_cluster_ended` */
     REACTION_ACT = 1 << 3,      /* carry out `action`, or its `parts` */
-    REACTION_SUBMIT = 1 << 4,   /* submit `text` as a task */
+    REACTION_SUBMIT = 1 << 4,   /* run the command `text` on a drone, or the example if it is empty */
     REACTION_NOTE = 1 << 5,     /* add the note `text` about the unix time `time_ms` */
     REACTION_SAVE = 1 << 6,     /* save the history to the file `text` */
     REACTION_COPY = 1 << 7,     /* copy `text` to the terminal's clipboard */
@@ -113,6 +113,8 @@ struct ui {
     int64_t habit_until_ms;
     /* The kinds of actions that the user has requested. The tips go on to the others. */
     bool has_tried[ACTION_COUNT];
+    /* The user has looked at the Raft logs after a program had moved. */
+    bool has_seen_move;
     /* The working directory has build/bin/launcher. After `make run`, the launcher is not in the PATH. */
     bool is_in_sources;
     /* A launcher's cluster is shown although this machine has joined another one, and the user named none. */

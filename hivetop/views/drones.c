@@ -29,42 +29,54 @@ static void fill_load(const struct view *view, const struct node *node, struct f
 
 #define LABELS 8 /* different names in a row; the rest is only counted */
 
-/* What it runs, and for how long: "web 3m, backup 12s", or "4 x web 3m" with the age of the youngest, so that
- * a restart shows. If something is wrong, what. */
+/* The tasks of a drone that have the same name, and are all ready or all starting. */
+struct programs {
+    char label[HIVE_NAME_BYTES], age[FORMAT_BYTES];
+    bool is_starting;
+    int count;
+    int64_t started_ms;
+};
+
+void view_write_programs(const struct view *view, const struct node *drone, bool has_ages, char *text,
+                         size_t bytes)
+{
+    struct programs kinds[LABELS + 1] = {0}; /* the last one has all others */
+    size_t count = drone->health.running_task_count;
+    for (size_t i = 0; i < count; i++) {
+        char age[FORMAT_BYTES], label[HIVE_NAME_BYTES];
+        bool is_starting = i + (size_t)drone->report.starting >= count;
+        const struct task *task = view_running_task(view, drone, drone->health.running_tasks[i], label, age);
+        struct programs *kind = kinds;
+        while (kind < &kinds[LABELS] && kind->count &&
+               (strcmp(kind->label, label) != 0 || kind->is_starting != is_starting))
+            kind++;
+        kind->count++;
+        kind->is_starting = is_starting;
+        memcpy(kind->label, label, sizeof label);
+        if (has_ages && task && age[0] && task->started_ms > kind->started_ms) {
+            kind->started_ms = task->started_ms;
+            memcpy(kind->age, age, sizeof age);
+        }
+    }
+    for (const struct programs *kind = kinds; kind < &kinds[LABELS] && kind->count; kind++) {
+        const char *addition = kind->is_starting ? "starting" : kind->age;
+        format_append(text, bytes, "%s", kind > kinds ? ", " : "");
+        if (kind->count > 1)
+            format_append(text, bytes, "%d x ", kind->count);
+        format_append(text, bytes, "%s%s%s", kind->label, addition[0] ? " " : "", addition);
+    }
+    if (kinds[LABELS].count)
+        format_append(text, bytes, ", %d more", kinds[LABELS].count);
+}
+
+/* Fills in what is wrong with the drone or, if nothing is, what it runs. */
 static void fill_tasks(const struct view *view, const struct node *node, struct field *field)
 {
-    struct {
-        char label[HIVE_NAME_BYTES], age[FORMAT_BYTES];
-        int count;
-        int64_t started_ms;
-    } kinds[LABELS + 1] = {0}; /* the last one has all others */
     view_fill_note(view, node, field);
     if (field->text[0])
         return;
     field->style = STYLE_NORMAL;
-    for (size_t i = 0; i < node->health.running_task_count; i++) {
-        char age[FORMAT_BYTES], label[HIVE_NAME_BYTES];
-        int at = 0;
-        const struct task *task = view_running_task(view, node, node->health.running_tasks[i], label, age);
-        while (at < LABELS && kinds[at].count && strcmp(kinds[at].label, label) != 0)
-            at++;
-        bool is_first = kinds[at].count++ == 0;
-        if (is_first && at < LABELS)
-            memcpy(kinds[at].label, label, sizeof label);
-        if (task && age[0] && task->started_ms > kinds[at].started_ms) {
-            kinds[at].started_ms = task->started_ms;
-            memcpy(kinds[at].age, age, sizeof age);
-        }
-    }
-    for (int i = 0; i < LABELS && kinds[i].count; i++) {
-        format_append(field->text, sizeof field->text, "%s", i ? ", " : "");
-        if (kinds[i].count > 1)
-            format_append(field->text, sizeof field->text, "%d x ", kinds[i].count);
-        format_append(field->text, sizeof field->text, "%s%s%s", kinds[i].label, kinds[i].age[0] ? " " : "",
-                      kinds[i].age);
-    }
-    if (kinds[LABELS].count)
-        format_append(field->text, sizeof field->text, ", %d more", kinds[LABELS].count);
+    view_write_programs(view, node, true, field->text, sizeof field->text);
 }
 
 static void fill_done(const struct view *view, const struct node *node, struct field *field)
@@ -124,13 +136,14 @@ bool view_is_idle_drone(const struct view *view, const struct node *node)
     return is_well && !view_is_used_drone(node) && node != view->selected && !ui_is_marked(view->ui, node);
 }
 
-/* Draws "100 idle: d1 d2 d3 ...", with as many names as fit. A click on a name selects the drone. */
+/* Draws "100 idle, waiting for programs: d1 d2 d3 ...", with as many names as fit. A click on a name
+ * selects the drone. */
 static void draw_idle(const struct view *view, struct cells *cells, struct area line)
 {
     const struct model *model = view->model;
     char text[HIVE_ADDRESS_BYTES + 1];
     int idle = (int)(model->node_count - model->queen_count) - view->rows[UI_PANEL_DRONES].count;
-    snprintf(text, sizeof text, "   %d idle:", idle);
+    snprintf(text, sizeof text, "   %d idle, waiting for programs:", idle);
     int used = cells_put(cells, line.column, line.row, line.columns, STYLE_NORMAL, text);
     for (size_t i = model->queen_count; i < model->node_count; i++) {
         if (!view_is_idle_drone(view, model->nodes[i]))

@@ -114,6 +114,23 @@ static bool may_have_tasks(const struct view *view)
     return !view->ui->moment.shown_ms && (newest->shown_count || !is_known_empty);
 }
 
+/* Returns true if a service has started or a program has moved since the last step of the election or write.
+ * On a small screen, the events then matter more than that diagram. */
+static bool has_newer_move(const struct view *view)
+{
+    const struct election *election = view->election.election;
+    const struct write_diagram *write = view->election.write;
+    const struct decisions *decisions = &view->model->decisions;
+    int64_t last_us = election->count ? election->steps[election->count - 1].time_us : 0;
+    if (write->count)
+        last_us = write->steps[write->count - 1].time_us;
+    for (size_t i = decisions->count; i-- > 0 && decisions->items[i].time_us > last_us;) {
+        if (decision_has_line(&decisions->items[i]) && decisions->items[i].kind != DECISION_FAILED)
+            return true;
+    }
+    return false;
+}
+
 static void place_panels(const struct view *view, struct ui *ui, int columns, int rows, int notice_rows,
                          struct panels *panels)
 {
@@ -145,6 +162,8 @@ static void place_panels(const struct view *view, struct ui *ui, int columns, in
         content.lacks_drones = false;
     }
     view_measure_election(view, &content);
+    content.has_newer_move = has_newer_move(view);
+    content.is_election_new &= !content.has_newer_move;
     panels_make(columns, rows, &content, panels);
     ui->lists.room[UI_PANEL_QUEENS] = panels->queens.rows - 1;
     ui->lists.room[UI_PANEL_DRONES] = panels->drones.rows - 1 - panels->has_drones_in_line;

@@ -3,7 +3,7 @@
  * event, so that the tour goes on without a pause. */
 #include "views/notice.h"
 
-#include "ui/raft_log.h"
+#include "views/tour.h"
 
 #define KEPT_ROWS  5  /* left free for the first two lines, a heading, one row and the footer */
 #define ROOMY_ROWS 12 /* a screen with fewer rows shows notices only in reply to a key */
@@ -47,78 +47,13 @@ static bool write_marks(const struct view *view, struct notice *notice)
     return true;
 }
 
-struct tip {
-    bool applies;
-    /* The node that the user has to select, or NULL if any node will do. */
-    const struct node *target;
-    const char *text;
-};
-
-/* Returns true if the user has acted on a node whose answers do not show the effect yet. */
-static bool is_effect_pending(const struct model *model)
-{
-    for (size_t i = 0; i < model->node_count; i++) {
-        if (model->nodes[i]->action && model->nodes[i]->condition == CONDITION_UP)
-            return true;
-    }
-    return false;
-}
-
-/* Returns the next step of the tour: an election, a restart, a write, a lost write, slow motion, and at last
- * the lessons. The tour repairs each of its faults before it goes on. The text is NULL if no step
- * applies. */
-static struct tip next_tip(const struct view *view)
-{
-    const struct model *model = view->model;
-    const struct node *leader = view->summary.leader, *troubled = model_node(model, view->diagnosis.node);
-    const bool *has_tried = view->ui->has_tried;
-    enum action_kind remedy = view->diagnosis.remedy;
-    /* A write is lost only if the links stay cut until the others have replaced their leader. */
-    bool has_leader_majority = view->summary.spare >= 0;
-    bool is_well = view->diagnosis.severity == SEVERITY_WELL && view->summary.spare > 0;
-    bool can_write = is_well && model_supports(model, SYSTEM_EVENTS);
-    const struct tip tips[] = {
-        {remedy == ACTION_RESTART && has_tried[ACTION_KILL], troubled,
-         "press R to restart the node, and watch it return"},
-        {remedy == ACTION_HEAL && has_tried[ACTION_PARTITION] && has_leader_majority, NULL,
-         "press X to heal the links, and watch the logs become equal"},
-        {is_well && !has_tried[ACTION_KILL], leader, "press K to kill the leader, and watch the election"},
-        {can_write && !has_tried[ACTION_WRITE], leader, "press E to send a write, and follow it"},
-        {can_write && !raft_log_drop(model, NULL, 1), leader,
-         "press | and E to lose a write at a leader that is cut off"},
-        {can_write && !model->slow && !has_tried[ACTION_SLOW_DOWN], leader,
-         "press W, v and E to watch a write in slow motion; W and v end that"},
-        {can_write && model->slow && has_tried[ACTION_SLOW_DOWN], leader,
-         "press v and E to watch a write in slow motion; W and v end that"},
-        {is_well && !model->slow && view->ui->is_in_sources, NULL,
-         "press q to quit, then run 'build/bin/launcher lesson' for the lessons"},
-        {is_well && !model->slow, NULL, "press q to quit, then run 'launcher lesson' for the lessons"},
-        {true, NULL, NULL}};
-    const struct tip *tip = tips;
-    while (!tip->applies)
-        tip++;
-    return *tip;
-}
-
-/* Appends the next tip to the notice, if its keys would work now, and returns whether there was one. The tips
- * inject faults, so they are shown only for a disposable cluster, which keeps no data and runs no
- * programs. */
+/* Appends the next tip to the notice, and returns whether there was one. */
 static bool write_tip(const struct view *view, struct notice *notice)
 {
-    const struct ui *ui = view->ui;
-    const struct node *leader = view->summary.leader;
-    bool is_toy = leader && leader->is_supervised && !view->model->is_kept && view->summary.running == 0;
-    bool can_select = ui->selection.panel != UI_PANEL_EVENTS && !ui->lists.is_filtered;
-    if (!is_toy || !can_select || view->model->has_lesson || ui->top->screen != ui->screens[0])
+    char tip[sizeof notice->text];
+    if (!tour_write_tip(view, tip, sizeof tip))
         return false;
-    struct tip tip = next_tip(view);
-    if (!tip.text || is_effect_pending(view->model))
-        return false;
-    add_sentence(notice, STYLE_FOCUS, "Try it: ");
-    if (tip.target && tip.target != view->selected)
-        format_append(notice->text, sizeof notice->text, "select %s with the arrow keys, then ",
-                      tip.target->name);
-    format_append(notice->text, sizeof notice->text, "%s.", tip.text);
+    add_sentence(notice, STYLE_FOCUS, tip);
     return true;
 }
 

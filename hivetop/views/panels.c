@@ -198,7 +198,7 @@ static void make_below(struct area below, const struct panels_content *content, 
         make_wide(below, content, gap, panels);
         return;
     }
-    int kept = gap + (below.rows > ROOMY_ROWS ? EVENTS_ROWS : EVENTS_ROWS_MIN);
+    int kept = gap + (below.rows > ROOMY_ROWS || content->has_newer_move ? EVENTS_ROWS : EVENTS_ROWS_MIN);
     panels->election = take_rows(&below, election_rows(content, below.rows, kept), gap);
     panels->events = below;
 }

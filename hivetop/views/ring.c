@@ -169,22 +169,22 @@ static bool is_free(const struct canvas *canvas, int column, int row)
     return cell && !cell->writes && contains(canvas->area, column, row);
 }
 
-/* Around what was written already. */
-static void draw_frame(const struct canvas *canvas, const struct ring_node *node, struct area box)
+void ring_draw_frame(struct cells *cells, struct area box, enum style style, bool is_down)
 {
     const wchar_t *runes = L"╭─╮│ │╰─╯";
-    if (!canvas->cells->unicode)
-        runes = node->style == STYLE_LEADER ? L"#=## ##=#" : L"+-+| |+-+";
-    else if (node->style == STYLE_LEADER)
+    if (!cells->unicode)
+        runes = style == STYLE_LEADER ? L"#=## ##=#" : L"+-+| |+-+";
+    else if (style == STYLE_LEADER)
         runes = L"┏━┓┃ ┃┗━┛";
-    else if (node->is_down)
+    else if (is_down)
         runes = L"╭╌╮╎ ╎╰╌╯";
     for (int row = 0; row < box.rows; row++)
         for (int column = 0; column < box.columns; column++) {
             int rune = 3 * ((row > 0) + (row == box.rows - 1)) + (column > 0) + (column == box.columns - 1);
-            if (is_free(canvas, box.column + column, box.row + row))
-                cells_draw(canvas->cells, box.column + column, box.row + row,
-                           node->style == STYLE_NORMAL ? STYLE_FOLLOWER : node->style, runes[rune]);
+            const struct cell *cell = cells_at(cells, box.column + column, box.row + row);
+            if (cell && !cell->writes)
+                cells_draw(cells, box.column + column, box.row + row,
+                           style == STYLE_NORMAL ? STYLE_FOLLOWER : style, runes[rune]);
         }
 }
 
@@ -268,7 +268,7 @@ static void draw_node(const struct canvas *canvas, const struct ring_node *node,
     if (!is_small || !node->has_timer || has_news)
         draw_votes(canvas, node, (struct area){box.column + 2 - is_small, box.row + 2, width + is_small, 1},
                    is_small);
-    draw_frame(canvas, node, box);
+    ring_draw_frame(cells, box, node->style, node->is_down);
 }
 
 /* ---- partitions ---- */

@@ -1,6 +1,6 @@
 /* The picture of the cluster shows the queens in a ring, their links, and the messages in flight.
  * ring_content.c fills a struct ring with the present state, or with one step of an election or a write.
- * ring.c draws it. */
+ * ring.c draws it, and ring_drones.c draws the drones below it. */
 #ifndef VIEWS_RING_H
 #define VIEWS_RING_H
 
@@ -78,5 +78,15 @@ int64_t ring_travel_ms(const struct model *model);
 bool ring_fits(int count, int columns, int rows);
 
 void ring_draw(const struct ring *ring, struct cells *cells, struct area area);
+
+/* Draws the frame of a node, around what is written there already. */
+void ring_draw_frame(struct cells *cells, struct area box, enum style style, bool is_down);
+
+/* Returns how many of a picture's rows the drones get. The number depends only on the members, so that the
+ * queens keep their places. */
+int ring_drone_rows(const struct model *model, int rows);
+
+/* Draws the drones side by side, each with the programs that it runs. */
+void ring_draw_drones(const struct view *view, struct cells *cells, struct area area);
 
 #endif

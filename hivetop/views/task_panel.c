@@ -45,8 +45,9 @@ const struct task *view_running_task(const struct view *view, const struct node 
 {
     const struct tasks *tasks = view->ui->unfinished;
     const struct task *task = tasks ? task_list_find(&tasks->list, task_number(id)) : NULL;
+    const char *name = task ? NULL : model_task_name(view->model, task_number(id));
     age[0] = '\0';
-    snprintf(label, HIVE_NAME_BYTES, "%s", id);
+    snprintf(label, HIVE_NAME_BYTES, "%s", name ? name : id);
     if (!task)
         return NULL;
     int64_t ran_ms = view->model->unix_ms + tasks_clock_ms(tasks) - task->started_ms;

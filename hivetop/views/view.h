@@ -187,9 +187,14 @@ void view_fill_round_trip(const struct view *view, const struct node *node, stru
 void view_fill_note(const struct view *view, const struct node *node, struct field *field);
 
 /* The task with that id, which a drone runs: what it is in a word, and for how long it has run. Returns
- * NULL if only the id is known: the list of tasks is not recorded, and not there yet at first. */
+ * NULL if at most the name is known: the list of tasks is not recorded, and not there yet at first. */
 const struct task *view_running_task(const struct view *view, const struct node *drone, const char *id,
                                      char label[HIVE_NAME_BYTES], char age[FORMAT_BYTES]);
+
+/* Appends what the drone has reported to run: "web 3m, backup 12s", or "4 x web 3m" with the age of the
+ * youngest, so that a restart shows. A program that is not ready yet is "web starting". */
+void view_write_programs(const struct view *view, const struct node *drone, bool has_ages, char *text,
+                         size_t bytes);
 
 /* The width of the longest name, within these limits. */
 int view_name_width(const struct rows *rows, int least, int most);

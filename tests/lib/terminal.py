@@ -133,7 +133,7 @@ class Terminal:
 
     def row(self, name):
         """The row of a node. Idle drones can share one."""
-        pattern = rf"([ >].[ +]|.*  [ >].[ +](?=d\d)|.* \d+ idle:( \S+)* ){name}( |$)"
+        pattern = rf"([ >].[ +]|.*  [ >].[ +](?=d\d)|.* \d+ idle[^:]*:( \S+)* ){name}( |$)"
         return next((line for line in self.lines() if re.match(pattern, line)), "")
 
     def leader(self):

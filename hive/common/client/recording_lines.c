@@ -86,6 +86,25 @@ static const struct hive_json_field story_fields[] = {
     {0},
 };
 
+static const struct hive_json_field decisions_fields[] = {
+    {"node",      HIVE_JSON_TEXT, LINE(node), .is_required = true},
+    {"decisions", HIVE_JSON_LIST, HIVE_JSON_LIST_AT(struct recording_line, decisions, decision_count),
+     .is_required = true, .fields = decision_fields},
+    {0},
+};
+
+static const struct hive_json_field task_name_fields[] = {
+    {"task", HIVE_JSON_NUMBER, HIVE_JSON_AT(struct task_name, number), .is_required = true},
+    {"name", HIVE_JSON_TEXT,   HIVE_JSON_AT(struct task_name, name), .is_required = true},
+    {0},
+};
+
+static const struct hive_json_field task_names_fields[] = {
+    {"tasks", HIVE_JSON_LIST, HIVE_JSON_LIST_AT(struct recording_line, task_names, task_name_count),
+     .is_required = true, .fields = task_name_fields},
+    {0},
+};
+
 static const struct hive_json_field node_fields[] = {
     {"node", HIVE_JSON_TEXT,   LINE(node), .is_required = true},
     {"role", HIVE_JSON_CHOICE, LINE(role), .is_required = true, .names = hive_role_names},
@@ -149,6 +168,8 @@ const struct recording_layout recording_layouts[RECORDING_TYPES] = {
     [RECORDING_USAGE]        = {"usage",      usage_fields},
     [RECORDING_RESET]        = {"reset",      no_fields},
     [RECORDING_CLOCK]        = {"clock",      clock_fields},
+    [RECORDING_DECISIONS]    = {"decisions",  decisions_fields},
+    [RECORDING_TASK_NAMES]   = {"task_names", task_names_fields},
     [RECORDING_TRANSITION]   = {"transition", transition_fields},
     [RECORDING_MEMBERS]      = {"members",    event_fields},
     [RECORDING_FAULT]        = {"fault",      fault_fields},

@@ -4,6 +4,7 @@
 #define CLIENT_RECORDING_LINES_H
 
 #include "base/usage.h"
+#include "client/decisions.h"
 #include "client/health.h"
 #include "client/load.h"
 #include "hive/api.h"
@@ -30,6 +31,8 @@ enum recording_type {
     RECORDING_USAGE,
     RECORDING_RESET,
     RECORDING_CLOCK,
+    RECORDING_DECISIONS,
+    RECORDING_TASK_NAMES,
     /* The remaining types are written by the simulator. */
     RECORDING_TRANSITION,
     RECORDING_MEMBERS,
@@ -41,6 +44,12 @@ enum recording_type {
 enum recording_phase { RECORDING_REQUESTED, RECORDING_DONE, RECORDING_FAILED, RECORDING_UNKNOWN };
 
 extern const char *const event_level_names[]; /* "info", "good", "warning", "bad"; ends with NULL */
+
+/* What a task that a drone runs is called on the screen. */
+struct task_name {
+    uint64_t number;
+    char name[HIVE_NAME_BYTES];
+};
 
 /* The fields of all types of lines. A line owns its texts and lists only if it was read. */
 struct recording_line {
@@ -59,6 +68,10 @@ struct recording_line {
     struct hive_transition transition;
     const struct hive_event *events;
     size_t event_count;
+    const struct decision *decisions;
+    size_t decision_count;
+    const struct task_name *task_names;
+    size_t task_name_count;
     int64_t unix_ms;
 
     /* The rest is only written, and may be NULL. Of `health`, the changes since `last_health` are stored. */

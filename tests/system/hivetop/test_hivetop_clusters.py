@@ -97,9 +97,9 @@ def test_pause_resume_and_submit(start_local, open_terminal):
 
     terminal.await_lasting_leader_after(term)
     terminal.press("S")
-    terminal.await_text("^text task:")
-    terminal.type("hello from the dashboard")
-    terminal.await_text("^text task: hello from the dashboard$")
+    terminal.await_text("^run on a drone:")
+    terminal.type("echo hello from the dashboard")
+    terminal.await_text("^run on a drone: echo hello from the dashboard$")
     terminal.press("Enter")
     terminal.await_text(r"task-\d+ submitted by you")
     terminal.select("d1")  # idle drones may share a line until then

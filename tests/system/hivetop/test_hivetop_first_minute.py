@@ -42,7 +42,7 @@ def follow_tip(terminal):
 
 
 @pytest.mark.parametrize("columns, rows", [(80, 24), (120, 35)])
-def test_the_tips_alone_lead_to_an_election_a_restart_a_write_and_a_lost_write(state, open_terminal, columns, rows):
+def test_the_tips_alone_lead_to_an_election_a_restart_a_write_a_lost_write_and_a_move(state, open_terminal, columns, rows):
     terminal = open_terminal(state.environment, columns=columns, rows=rows)
     terminal.type(f"{LAUNCHER} --queens 5 --drones 3 --top --election-timeout {state.election}\n")
     for sight in (
@@ -64,6 +64,19 @@ def test_the_tips_alone_lead_to_an_election_a_restart_a_write_and_a_lost_write(s
     terminal.press("W")
     terminal.await_text("press v and E")
     terminal.press("W")
+
+    terminal.await_text("press S and Enter")
+    terminal.press("S")
+    terminal.await_text("^run on a drone:")
+    terminal.press("Enter")
+    terminal.await_text("example has started on d1, d2 and d3")
+    follow_tip(terminal)
+    terminal.await_text(r"example has moved from d1 to d\d, [\d.]+ s after d1 was killed")
+    drone, index = terminal.await_text(r"leader q\d decided: example goes to (d\d) \(log entry (\d+), on a majority\)").groups()
+    follow_tip(terminal)
+    terminal.await_text(rf"^ +{index} +t\d+ +example goes to {drone} +committed, on q1 q2 q3 q4 q5")
+    terminal.press("r")
+    follow_tip(terminal)
     terminal.await_text("press q to quit, then run '(build/bin/)?launcher lesson'")
     terminal.press("q")
     terminal.await_text("y +stop it")

@@ -176,12 +176,12 @@ def test_text_is_pasted_and_edited_in_a_field(start_local, open_terminal):
     terminal.start()
     terminal.await_text("leader q1")
     terminal.press("S")
-    terminal.await_text("^text task:")
+    terminal.await_text("^run on a drone:")
     terminal.tmux("set-buffer", "Kyoto\nand\tOsaka\n")
     terminal.tmux("paste-buffer", "-p", "-r")
-    terminal.await_text("^text task: Kyoto and Osaka$")
+    terminal.await_text("^run on a drone: Kyoto and Osaka$")
     terminal.press("M-b", "C-Left", "x", "M-f", "C-Right", "y")
-    terminal.await_text("^text task: Kyoto xand Osakay$")
+    terminal.await_text("^run on a drone: Kyoto xand Osakay$")
     terminal.press("Enter")
     terminal.await_text(r"task-\d+ submitted by you")
 
@@ -196,11 +196,11 @@ def test_pasted_text_is_whole_in_any_encoding(start_local, open_terminal, tmp_pa
     terminal.start(environment=f"LC_ALL={locale}")
     terminal.await_text("leader q1")
     terminal.press("S")
-    terminal.await_text("^text task:")
+    terminal.await_text("^run on a drone:")
     (tmp_path / "text").write_bytes("grüße an alle é".encode(encoding))
     terminal.tmux("load-buffer", str(tmp_path / "text"))
     terminal.tmux("paste-buffer", "-p")
-    terminal.await_text(f"^text task: {re.escape(shown)}$")
+    terminal.await_text(f"^run on a drone: {re.escape(shown)}$")
 
 
 def test_answers_typed_before_the_question_is_shown_are_ignored(start_local, open_terminal):
@@ -325,7 +325,7 @@ def test_the_mouse_selects_sorts_and_scrolls(start_local, open_terminal):
     terminal = open_terminal(cluster.environment)
     terminal.start()
     terminal.await_queens(3)
-    terminal.await_text("2 idle: d1 d2")
+    terminal.await_text("2 idle, waiting for programs: d1 d2")
     await_(terminal.takes_mouse, "it takes the mouse")
 
     def line_of(name):

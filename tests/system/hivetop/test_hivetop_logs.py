@@ -126,10 +126,10 @@ def test_a_large_screen_has_the_end_of_the_selected_nodes_log(start_local, open_
     terminal.await_text("LOGS d1 ")
     terminal.await_text(r"I registered queen=")
     terminal.press("S")
-    terminal.await_text("^text task:")  # an earlier Enter would not count
-    terminal.type("a new task")
+    terminal.await_text("^run on a drone:")  # an earlier Enter would not count
+    terminal.type("echo a new task")
     terminal.press("Enter")
-    terminal.await_text(r"TASKS 1 done(.*\n)+.* \d+s +d1 +a new task")
+    terminal.await_text(r"TASKS 1 done(.*\n)+.* \d+s +d1 +echo")
     terminal.resize(120, 40)
     await_(lambda: "LOGS d1" not in terminal.text(), "the panel is gone")
 

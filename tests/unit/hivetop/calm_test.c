@@ -37,7 +37,7 @@ TEST(a_cluster_at_rest_has_no_figures_that_say_nothing_except_for_scripts)
 {
     static const char *const figures[] = {"APPLIED", "NOTE", "tasks 0 running", "SLOTS", "ENDED"};
     unused_model(scene);
-    assert_shows_at(scene, 120, 35, "3 idle: d1 d2 d3");
+    assert_shows_at(scene, 120, 35, "3 idle, waiting for programs: d1 d2 d3");
     for (size_t i = 0; i < LENGTH(figures); i++)
         assert_int_equal(count_shown(scene, figures[i]), 0);
     scene->ui.is_print_out = true;
@@ -54,7 +54,7 @@ TEST(a_figure_appears_once_it_says_something)
     assert_shows_at(scene, 120, 35, "tasks 2 running  ");
     fixture_answer_drone(model, 2, 0, 7, 0);
     assert_shows_at(scene, 120, 35, "ENDED");
-    assert_shows_at(scene, 120, 35, "2 idle: d1 d3");
+    assert_shows_at(scene, 120, 35, "2 idle, waiting for programs: d1 d3");
 }
 
 TEST(the_logs_stay_when_the_screen_grows)

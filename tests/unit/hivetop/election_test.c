@@ -230,7 +230,7 @@ TEST(drones_share_a_line_until_they_have_had_a_task)
         fixture_answer_drone(model, drone, drone == 70, 0, 0);
     assert_shows_at(scene, 200, 55, "CLUSTER");
     assert_shows_at(scene, 200, 55, "d70 busy");
-    assert_shows_at(scene, 200, 55, "99 idle: d1 d2 d3 ");
+    assert_shows_at(scene, 200, 55, "99 idle, waiting for programs: d1 d2 d3 ");
     press(scene, "\t");
     assert_null(strstr(screen_text(scene, 200, 55, false), "99 idle"));
     reset_ui(scene, 500);

@@ -747,7 +747,9 @@ TEST(a_task_is_typed_corrected_and_submitted)
     press(scene, "\x7f\x7f");
     assert_string_equal(scene->ui.top->text, "one \xc3\xa9");
     assert_int_equal(press(scene, "\r"), REACTION_SUBMIT);
-    assert_int_equal(press(scene, "Sabc\x15\r"), REACTION_NONE); /* empty */
+    assert_int_equal(press(scene, "Sabc\x15\r"), REACTION_SUBMIT); /* the example */
+    assert_string_equal(scene->ui.request.text, "");
+    assert_int_equal(press(scene, "m\r"), REACTION_NONE);
     assert_int_equal(press(scene, "Sabc\033"), REACTION_NONE);
     assert_int_equal(mode_of(scene), NO_OVERLAY);
     press(scene, "S");
@@ -856,7 +858,7 @@ TEST(a_long_text_is_shown_around_the_cursor)
     press(scene, "the end");
     assert_shows(scene, "789the end");
     press_key(scene, KEYS_HOME);
-    assert_shows(scene, "text task: 0123456789");
+    assert_shows(scene, "run on a drone: 0123456789");
     for (int i = 0; i < 200; i++)
         press_key(scene, KEYS_RIGHT);
     struct cells cells;

@@ -435,8 +435,9 @@ TEST(tasks_and_transfers_follow_redirects_within_the_cluster)
     UNTIL_UP(&nodes[1]);
     redirect(1, "/submit_task");
     action_client_submit(&app.action_client, "say \"h\xc3\xa9llo\"");
-    UNTIL_STATUS("task-7 submitted");
-    assert_post(&nodes[1], "/submit_task", "{\"text\":\"say \\\"h\xc3\xa9llo\\\"\"}");
+    UNTIL_STATUS("say submitted as task-7");
+    assert_post(&nodes[1], "/submit_task",
+                "{\"name\":\"say\",\"exec\":{\"argv\":[\"sh\",\"-c\",\"say \\\"h\xc3\xa9llo\\\"\"]}}");
     assert_signed(&nodes[1]);
 
     redirect(1, "/members/7/transfer");
@@ -449,13 +450,13 @@ TEST(tasks_and_transfers_follow_redirects_within_the_cluster)
     redirect(2, "/submit_task"); /* not in the cluster */
     set_answer(&nodes[1], 503, "no leader");
     action_client_submit(&app.action_client, "secret");
-    UNTIL_STATUS("the task was not submitted: ");
+    UNTIL_STATUS("secret was not submitted: ");
     assert_int_equal(nodes[2].posts, 0);
 
     for (int i = 0; i < 2; i++)
         set_answer(&nodes[i], 503, "wait for a leader");
     action_client_submit(&app.action_client, "now?");
-    UNTIL_STATUS("the task was not submitted: wait for a leader");
+    UNTIL_STATUS("sh was not submitted: wait for a leader");
     close_desk();
 }
 

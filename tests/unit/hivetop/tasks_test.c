@@ -149,7 +149,7 @@ TEST(the_end_of_a_task_is_explained_in_plain_words)
         {"'state':'running','stopping':true,'text':'sleep 9'", "", "being stopped", "sleep"},
         {"'state':'service','instances':3,'replicas':3", "", "3 instances", "task-7"},
         {"'state':'succeeded','exit_code':0,'detail':'exit code 0'", "0", "", "task-7"},
-        {"'state':'succeeded','kind':'text','text':'say hello'", "", "", "task-7"},
+        {"'state':'succeeded','kind':'text','text':'say hello'", "", "only logged, not run", "task-7"},
     };
     for (size_t i = 0; i < LENGTH(cases); i++) {
         char result[TASK_RESULT_BYTES], reason[100], label[HIVE_NAME_BYTES];
@@ -784,14 +784,14 @@ SCREEN_TEST(f3_finds_and_f4_filters_on_every_screen)
 SCREEN_TEST(a_task_a_note_and_a_file_name_can_be_typed_on_every_screen)
 {
     static const char *const prompts[][2] = {
-        {"S", "text task:"}, {"m", "note:"}, {"s", "save the last hour as:"}};
+        {"S", "run on a drone:"}, {"m", "note:"}, {"s", "save the last hour as:"}};
     for (size_t i = 0; i < LENGTH(prompts); i++) {
         press(scene, prompts[i][0]);
         assert_shows(scene, prompts[i][1]);
         press(scene, "\033");
     }
     press(scene, "STR");
-    assert_shows(scene, "text task: TR");
+    assert_shows(scene, "run on a drone: TR");
     assert_int_equal(press(scene, "\r"), REACTION_SUBMIT);
     assert_ptr_equal(ui_screen(&scene->ui), &tasks_screen);
 }

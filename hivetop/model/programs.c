@@ -1,0 +1,149 @@
+/* What the model knows of programs: the decisions of the queens about them, and the names of those that the
+ * drones run. Drones report only ids, and the list of tasks is not recorded, so the model keeps the names. */
+#include <stdlib.h>
+#include <string.h>
+
+#include "hive/memory.h"
+#include "model/model_private.h"
+#include "model/summary.h"
+#include "model/task_list.h"
+
+/* The names of tasks that no drone runs are dropped when there are about this many. */
+#define SPARE_NAMES 256
+
+/* ---- decisions ---- */
+
+const struct node *model_decision_source(const struct model *model)
+{
+    const struct node *source = summary_leader(model);
+    if (source && source->report.last_decision)
+        return source;
+    source = NULL;
+    uint64_t newest = 0;
+    for (size_t i = 0; i < model->queen_count; i++) {
+        const struct node *queen = model->nodes[i];
+        if (queen->condition == CONDITION_UP && queen->report.last_decision > newest) {
+            source = queen;
+            newest = queen->report.last_decision;
+        }
+    }
+    return source;
+}
+
+uint64_t model_decisions_taken(const struct model *model, const struct node *queen)
+{
+    const struct decisions *decisions = &model->decisions;
+    if (!decisions->count || strcmp(model->decisions_group, queen->health.log_group) != 0)
+        return 0;
+    return decisions->items[decisions->count - 1].index;
+}
+
+/* Adds the line of a new decision to the events, in place of the line that the decision continues. */
+static void show_decision(struct model *model, const struct decision *decision)
+{
+    static const enum event_level levels[] = {
+        [DECISION_STARTED] = EVENT_GOOD,
+        [DECISION_REASSIGNED] = EVENT_INFO,
+        [DECISION_MOVED] = EVENT_GOOD,
+        [DECISION_FAILED] = EVENT_BAD,
+    };
+    char text[EVENT_TEXT_BYTES];
+    const struct decision *previous = decisions_previous_in_line(&model->decisions, decision);
+    decisions_describe(&model->decisions, decision, &model->story, text, sizeof text);
+    events_add_from_decision(&model->events, decision, previous, levels[decision->kind], text);
+}
+
+void model_take_decisions(struct model *model, const struct node *queen, const struct decision *decisions,
+                          size_t count)
+{
+    model_report(model, &(struct update){
+                            .kind = UPDATE_DECISIONS, .node = queen, .decisions = decisions, .count = count});
+    if (strcmp(model->decisions_group, queen->health.log_group) != 0)
+        decisions_finish(&model->decisions); /* another cluster has got these addresses */
+    memcpy(model->decisions_group, queen->health.log_group, sizeof model->decisions_group);
+    for (size_t i = 0; i < count; i++) {
+        const struct decision *added = decisions_add(&model->decisions, &decisions[i]);
+        if (added && decision_has_line(added))
+            show_decision(model, added);
+    }
+}
+
+/* ---- the names of tasks ---- */
+
+static int compare_names(const void *one, const void *other)
+{
+    uint64_t left = ((const struct task_name *)one)->number,
+             right = ((const struct task_name *)other)->number;
+    return (left > right) - (left < right);
+}
+
+static const struct task_name *find_name(const struct model *model, uint64_t number)
+{
+    if (!model->task_name_count)
+        return NULL;
+    return bsearch(&(struct task_name){.number = number}, model->task_names, model->task_name_count,
+                   sizeof *model->task_names, compare_names);
+}
+
+const char *model_task_name(const struct model *model, uint64_t number)
+{
+    const struct task_name *found = find_name(model, number);
+    return found ? found->name : NULL;
+}
+
+/* Drops the names of the tasks that no drone has listed in its last answer, if there are many. */
+static void drop_spare_names(struct model *model)
+{
+    size_t running = 0, kept = 0;
+    for (size_t i = model->queen_count; i < model->node_count; i++)
+        running += model->nodes[i]->health.running_task_count;
+    if (model->task_name_count < running + SPARE_NAMES)
+        return;
+    bool *is_used = hive_calloc(model->task_name_count, sizeof *is_used);
+    for (size_t i = model->queen_count; i < model->node_count; i++) {
+        const struct hive_health *health = &model->nodes[i]->health;
+        for (size_t k = 0; k < health->running_task_count; k++) {
+            const struct task_name *found = find_name(model, task_number(health->running_tasks[k]));
+            if (found)
+                is_used[found - model->task_names] = true;
+        }
+    }
+    for (size_t i = 0; i < model->task_name_count; i++) {
+        if (is_used[i])
+            model->task_names[kept++] = model->task_names[i];
+    }
+    model->task_name_count = kept;
+    free(is_used);
+}
+
+void model_take_task_names(struct model *model, const struct task_name *names, size_t count)
+{
+    if (!count)
+        return;
+    model_report(model, &(struct update){.kind = UPDATE_TASK_NAMES, .task_names = names, .count = count});
+    drop_spare_names(model);
+    model->task_names = hive_realloc(model->task_names, model->task_name_count + count, sizeof *names);
+    memcpy(model->task_names + model->task_name_count, names, count * sizeof *names);
+    model->task_name_count += count;
+    qsort(model->task_names, model->task_name_count, sizeof *names, compare_names);
+}
+
+void model_name_running_tasks(struct model *model, const struct task_list *list)
+{
+    struct task_name *names = NULL;
+    size_t count = 0;
+    for (size_t i = model->queen_count; i < model->node_count; i++) {
+        const struct hive_health *health = &model->nodes[i]->health;
+        for (size_t k = 0; k < health->running_task_count; k++) {
+            uint64_t number = task_number(health->running_tasks[k]);
+            const struct task *task = find_name(model, number) ? NULL : task_list_find(list, number);
+            if (!task)
+                continue;
+            names = hive_realloc(names, count + 1, sizeof *names);
+            names[count] = (struct task_name){.number = number};
+            task_label(task, names[count++].name);
+        }
+    }
+    model_take_task_names(model, names, count);
+    free(names);
+}

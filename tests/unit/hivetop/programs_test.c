@@ -1,0 +1,178 @@
+/* Programs on the screen: the lines about them, their entries in the logs, the drones in the picture, and the
+ * tour's chapter on drones. */
+#include "hivetop/model/submission.h"
+#include "hivetop/recording/packed_model.h"
+#include "hivetop/ui/task_poller.h"
+#include "unit/hivetop/fixture.h"
+
+/* The leader reports a decision about nap, at the present time. */
+static void decide(struct model *model, uint64_t index, enum decision_kind kind, const char *drone,
+                   const char *text)
+{
+    struct decision decision = {.index = index,
+                                .term = 3,
+                                .time_us = model->unix_ms * 1000 + (int64_t)index,
+                                .kind = kind,
+                                .task = 8,
+                                .service = 7,
+                                .name = "nap"};
+    snprintf(decision.drone, sizeof decision.drone, "%s", drone);
+    snprintf(decision.text, sizeof decision.text, "%s", text);
+    if (kind == DECISION_REASSIGNED || kind == DECISION_MOVED)
+        snprintf(decision.former, sizeof decision.former, "d1");
+    model->nodes[0]->report.last_decision = index;
+    model_take_decisions(model, model->nodes[0], &decision, 1);
+}
+
+/* The logs end with the move of nap from d1 to d3. */
+static void move_nap(struct model *model)
+{
+    for (size_t i = 0; i < model->queen_count; i++) {
+        snprintf(model->nodes[i]->report.log_terms, sizeof model->nodes[i]->report.log_terms, "3:1");
+        model->nodes[i]->health.log_last_term = 3;
+    }
+    decide(model, 17, DECISION_DRONE_LOST, "d1", "d1 is lost");
+    decide(model, 19, DECISION_REASSIGNED, "d3", "nap goes to d3");
+    decide(model, 20, DECISION_MOVED, "d3", "nap runs on d3");
+}
+
+TEST(a_decision_that_continues_a_line_replaces_it)
+{
+    decide(&scene->model, 11, DECISION_STARTED, "d2", "");
+    decide(&scene->model, 12, DECISION_STARTED, "d1", "");
+    decide(&scene->model, 12, DECISION_STARTED, "d1", ""); /* as from another queen */
+    assert_int_equal(count_events(&scene->model, "nap"), 1);
+    assert_shows(scene, "nap has started on d1 and d2");
+}
+
+TEST(the_decisions_of_another_cluster_at_the_same_addresses_begin_anew)
+{
+    struct node *leader = scene->model.nodes[0];
+    decide(&scene->model, 19, DECISION_STARTED, "d2", "");
+    assert_int_equal(model_decisions_taken(&scene->model, leader), 19);
+    snprintf(leader->health.log_group, sizeof leader->health.log_group, "00000000000000aa");
+    assert_int_equal(model_decisions_taken(&scene->model, leader), 0);
+    decide(&scene->model, 5, DECISION_STARTED, "d3", "");
+    assert_int_equal(model_decisions_taken(&scene->model, leader), 5);
+    assert_shows(scene, "nap has started on d3");
+}
+
+TEST(a_follower_is_asked_for_decisions_if_the_leader_reports_none)
+{
+    assert_null(model_decision_source(&scene->model));
+    scene->model.nodes[2]->report.last_decision = 9;
+    assert_ptr_equal(model_decision_source(&scene->model), scene->model.nodes[2]);
+    scene->model.nodes[0]->report.last_decision = 8;
+    assert_ptr_equal(model_decision_source(&scene->model), scene->model.nodes[0]);
+}
+
+TEST(the_panel_and_the_list_of_entries_name_the_decisions)
+{
+    static const char *const texts[] = {"17 d1 is lost", "19 nap goes to d3", "20 nap runs on d3"};
+    move_nap(&scene->model);
+    for (size_t i = 0; i < LENGTH(texts); i++) {
+        assert_shows_at(scene, 120, 35, texts[i]);
+        assert_shows_at(scene, 200, 55, texts[i]);
+    }
+    press(scene, "r");
+    assert_shows(scene, "19  t3   nap goes to d3                  committed, on q1 q2 q3 q4 q5");
+}
+
+TEST(enter_on_a_line_shows_its_entry_however_old_it_is)
+{
+    move_nap(&scene->model);
+    for (size_t i = 0; i < scene->model.queen_count; i++)
+        scene->model.nodes[i]->health.log_last = scene->model.nodes[i]->health.log_commit = 5000;
+    assert_null(strstr(screen_text(scene, 120, 35, false), "19 nap goes"));
+    press(scene, "e\r");
+    assert_shows(scene, "19  t3   nap goes to d3");
+}
+
+TEST(the_picture_has_each_drone_with_what_it_reports)
+{
+    struct model *model = &scene->model;
+    fixture_answer_drone(model, 3, 3, 0, 0);
+    fixture_node(model, "d3")->report.starting = 1;
+    model_take_task_names(model, (struct task_name[]){{300, "nap"}, {100, "web"}, {301, "nap"}, {302, "db"}},
+                          4);
+    press(scene, "v");
+    assert_shows(scene, "| web                   | | no program            | | 2 x nap, db starting  |");
+    fixture_fail(model, "d1", -ETIMEDOUT);
+    assert_shows(scene, "+ d1 SILENT ---");
+    assert_shows(scene, "| unknown: web ");
+}
+
+TEST(of_many_drones_the_picture_shows_those_that_work)
+{
+    struct model *model = calm_model(scene, 3, 40);
+    for (int drone = 1; drone <= 40; drone++)
+        fixture_answer_drone(model, drone, drone == 33, 0, 0);
+    press(scene, "v");
+    assert_shows(scene, "task-3300");
+    assert_shows(scene, "36 more");
+}
+
+TEST(the_past_has_decisions_and_the_names_of_tasks)
+{
+    struct hive_buffer snapshot = {0};
+    move_nap(&scene->model);
+    model_take_task_names(&scene->model, &(struct task_name){100, "web"}, 1);
+    snapshot_save(&scene->model, &snapshot);
+    model_finish(&scene->model);
+    snapshot_load(&snapshot, &scene->model);
+    hive_buffer_finish(&snapshot);
+    assert_string_equal(model_task_name(&scene->model, 100), "web");
+    assert_shows_at(scene, 120, 35, "19 nap goes to d3");
+}
+
+TEST(the_names_of_tasks_that_have_ended_are_dropped)
+{
+    model_take_task_names(&scene->model, &(struct task_name){100, "web"}, 1);
+    for (uint64_t number = 1000; number < 5000; number++)
+        model_take_task_names(&scene->model, &(struct task_name){number, "job"}, 1);
+    assert_in_range(scene->model.task_name_count, 1, 300);
+    assert_string_equal(model_task_name(&scene->model, 100), "web");
+}
+
+/* Lists the task that d1 runs, with this name and the command of the example or another one. */
+static void list_task(struct tasks *tasks, const char *name, const char *text)
+{
+    uint64_t next, after;
+    char *page = hive_format("{\"tasks\":[{\"id\":\"task-100\",\"state\":\"running\",\"kind\":\"exec\","
+                             "\"name\":\"%s\",\"text\":\"%s\"}]}",
+                             name, text);
+    task_list_finish(&tasks->list);
+    task_list_begin(&tasks->list, true, &after);
+    assert_int_equal(task_list_take(&tasks->list, page, strlen(page), &next, NULL), 0);
+    free(page);
+}
+
+TEST(only_the_example_itself_leaves_the_tips_on)
+{
+    struct tasks tasks = {.model = &scene->model};
+    fixture_answer_drone(&scene->model, 3, 0, 0, 0);
+    scene->ui.unfinished = &tasks;
+    list_task(&tasks, EXAMPLE_NAME, "echo process 7 of the example has run for 2 s");
+    assert_shows(scene, "Try it");
+    list_task(&tasks, EXAMPLE_NAME, "sleep 600");
+    assert_null(strstr(screen_text(scene, 80, 24, false), "Try it"));
+    tasks_finish(&tasks);
+}
+
+TEST(a_typed_command_is_named_after_its_program)
+{
+    static const char *const cases[][2] = {{"sleep 60", "sleep"}, {" /bin/date -u", "date"},
+                                           {"cd /tmp; ls", "sh"}, {"KEY=a/secret env", "sh"},
+                                           {"\"a b\" c", "sh"},   {"yes | head", "sh"}};
+    for (size_t i = 0; i < LENGTH(cases); i++) {
+        char name[HIVE_NAME_BYTES];
+        struct hive_buffer body = {0};
+        command_request(cases[i][0], name, &body);
+        assert_string_equal(name, cases[i][1]);
+        cJSON *json = cJSON_Parse(body.data);
+        const cJSON *words = cJSON_GetObjectItem(cJSON_GetObjectItem(json, "exec"), "argv");
+        assert_string_equal(cJSON_GetArrayItem(words, 2)->valuestring, cases[i][0]);
+        cJSON_Delete(json);
+        hive_buffer_finish(&body);
+    }
+}
