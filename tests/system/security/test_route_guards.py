@@ -26,7 +26,7 @@ def routes(**paths):
 OPEN = routes(GET="/healthz /readyz /metrics /leader /openapi.json /ca")
 OPEN_ON_LOOPBACK = routes(
     GET="/members /faults /drones /tasks /tasks/ID /services /services/traefik /services/prometheus /data /data/NAME "
-    "/kv /kv/... /leases /leases/ID /entries /entries/INDEX/trace /events /motion /log /watch",
+    "/kv /kv/... /leases /leases/ID /entries /entries/INDEX/trace /events /decisions /motion /log /watch",
     POST="/submit_task /txn /leases /leases/ID/renew /entries",
     PUT="/kv/...",
     DELETE="/kv /kv/... /leases/ID",
