@@ -28,6 +28,7 @@ UNSEEN |= {("Registered", "pass_digest"), ("Registered", "second_pass_digest")} 
 UNSEEN |= {("Mark", "only_compare"), ("Data", "used_at_ms")}  # only for an heir; only once the drone has measured the copy
 UNSEEN |= {("Released", "awaited_drone")}  # only after a restore
 UNSEEN |= {("DroneHealth", "hostname")}  # not on loopback
+UNSEEN |= {("Decision", "former"), ("Decision", "exit_code"), ("Decision", "signal")}  # see test_hivetop_moves.py
 UNSEEN |= {("Allowed", "unreached")}  # it depends on the time of a probe
 
 # Headers of HTTP itself, and those that only Hive's own programs need. The others are described.
@@ -486,8 +487,7 @@ def test_every_answer_is_as_described(start_cluster):
     cluster.await_drones()
     follower = cluster.followers()[0]
     early = int(cluster.put("early", b"").etag.strip('"'))
-    for path in ("/openapi.json", "/healthz", "/readyz", "/leader", "/metrics", "/log", "/motion", "/events", "/events?after=1",
-                 "/decisions", "/decisions?after=1"):  # fmt: skip
+    for path in ("/openapi.json", "/healthz", "/readyz", "/leader", "/metrics", "/log", "/motion", "/events", "/events?after=1"):
         api.call(leader, "GET", path, token=None if path == "/healthz" else TOKEN)
     api.call(follower, "GET", "/leader", status=503)
     keys(api, follower)
@@ -495,6 +495,7 @@ def test_every_answer_is_as_described(start_cluster):
     projects(api, follower)
     tasks(api, cluster, leader)
     drones(api, cluster, leader)
+    api.call(leader, "GET", "/decisions?after=1")
     transfers(api, cluster.drones[0])
     stream(api, follower, leader)
     joining(api, leader)
