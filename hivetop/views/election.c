@@ -128,7 +128,8 @@ static void draw_names(const struct sheet *sheet, const struct view *view, const
 {
     static const enum style styles[] = {[LANES_LINE_UP] = STYLE_HEADING,  [LANES_LINE_LEADER] = STYLE_LEADER,
                                         [LANES_LINE_CUT_OFF] = STYLE_BAD, [LANES_LINE_PAUSED] = STYLE_PAUSED,
-                                        [LANES_LINE_DOWN] = STYLE_BAD,    [LANES_LINE_NO_VOTE] = STYLE_DIM};
+                                        [LANES_LINE_DOWN] = STYLE_BAD,    [LANES_LINE_NO_VOTE] = STYLE_DIM,
+                                        [LANES_LINE_UNKNOWN] = STYLE_DIM};
     const struct lanes_layout *layout = &sheet->layout;
     const struct lanes *lanes = view->election.lanes;
     int end = 0, hidden = lanes->count - lanes_size(layout->shown) + lanes->unnamed;

@@ -475,16 +475,6 @@ static void conclude(struct election *election, int64_t settled_us)
     verdict->scene = last.scene;
 }
 
-/* Returns true unless the queen is a former member that the launcher's events never name. Older launchers do
- * not report addresses, so the story cannot show whether a queen that is known only by its address ran. */
-static bool has_known_process(const struct search *search, const char *queen)
-{
-    for (const struct hive_event *event = search->story->items; event < story_end(search->story); event++)
-        if (event_is_in(event->kind, EVENTS_OF_PROCESSES) && strcmp(event->node, queen) == 0)
-            return true;
-    return scene_lane(&search->members.present, queen) != 0;
-}
-
 /* Adds the steps in no particular order, and a lane for each queen that takes part. */
 static void add_steps(struct search *search)
 {
@@ -493,7 +483,7 @@ static void add_steps(struct search *search)
     election->members = members_find(&search->members, last_request(search), &election->lanes);
     election->favourite = lane_of(election, search->outcome->node);
     election->is_won = search->outcome->kind == HIVE_EVENT_LEADER && election->favourite != LANES_NONE;
-    if (search->predecessor && has_known_process(search, search->predecessor->node))
+    if (search->predecessor)
         lane_of(election, search->predecessor->node);
     find_bounds(search);
     for (const struct hive_event *event = search->begin; event < search->end; event++)
@@ -570,5 +560,5 @@ void election_find(struct election *election, const struct hive_story *story,
     election->has_duration = election->is_won && outcome->number && begins_with_loss(&search);
     if (!election->is_won)
         conclude(election, settled_us);
-    members_mark_lanes(election->members, &election->lanes);
+    members_mark_lanes(&search.members, election->members, &election->lanes);
 }

@@ -45,6 +45,7 @@ static const struct shape lines[] = {
     [LANES_LINE_PAUSED]  = {":", "┊", LANES_ASLEEP},
     [LANES_LINE_DOWN]    = {" ", " ", LANES_PLAIN},
     [LANES_LINE_NO_VOTE] = {".", "·", LANES_FAINT},
+    [LANES_LINE_UNKNOWN] = {".", "·", LANES_FAINT},
 };
 
 static const struct shape shaft      = {"-", "─", LANES_PLAIN},

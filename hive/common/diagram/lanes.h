@@ -59,7 +59,8 @@ enum lanes_line {
     LANES_LINE_CUT_OFF,
     LANES_LINE_PAUSED,
     LANES_LINE_DOWN,
-    LANES_LINE_NO_VOTE
+    LANES_LINE_NO_VOTE,
+    LANES_LINE_UNKNOWN /* it is not known whether the queen ran */
 };
 
 /* A set of lanes, with a bit for each lane. */
@@ -104,6 +105,8 @@ struct lanes {
     /* The lanes of queens that have no vote, and the number of voters whose names are unknown. */
     lanes_set without_vote;
     int unnamed;
+    /* The lanes of former members whose processes the story has no events about. */
+    lanes_set unobserved;
     struct lanes_row *rows; /* owned */
     int row_count;
 };

@@ -132,9 +132,24 @@ bool members_may_vote(struct members members, int lane)
     return !members.voters || members.voters & LANES_BIT(lane);
 }
 
-void members_mark_lanes(struct members members, struct lanes *lanes)
+/* Returns true if the story has an event about the process of the queen. Older launchers do not report
+ * addresses, so there is none for a former member that is known only by its address. */
+static bool has_process_event(const struct hive_story *story, const char *name)
+{
+    for (const struct hive_event *event = story->items; event < story_end(story); event++)
+        if (event_is_in(event->kind, EVENTS_OF_PROCESSES) && strcmp(event->node, name) == 0)
+            return true;
+    return false;
+}
+
+void members_mark_lanes(const struct members_source *source, struct members members, struct lanes *lanes)
 {
     int queens = lanes->count - lanes->has_client;
     lanes->without_vote = members.voters ? scene_lanes(lanes, "") & ~members.voters : 0;
     lanes->unnamed = members.count > queens ? members.count - queens : 0;
+    for (int lane = 0; lane < queens; lane++) {
+        const char *name = lanes->names[lane];
+        if (!scene_lane(&source->present, name) && !has_process_event(source->story, name))
+            lanes->unobserved |= LANES_BIT(lane);
+    }
 }

@@ -42,7 +42,7 @@ int members_needed(struct members members);
 /* Returns true unless the lane is known to have had no vote. */
 bool members_may_vote(struct members members, int lane);
 
-/* Records in `lanes` which of them have no vote, and how many voters have no lane. */
-void members_mark_lanes(struct members members, struct lanes *lanes);
+/* Records in `lanes` which of them have no vote, which are unobserved, and how many voters have no lane. */
+void members_mark_lanes(const struct members_source *source, struct members members, struct lanes *lanes);
 
 #endif

@@ -182,6 +182,8 @@ void scene_draw_arrows(struct lanes_row *row, lanes_set actors, lanes_set reache
 static enum lanes_line line_of(const struct lanes *lanes, const struct lanes_scene *scene, lanes_set cut_off,
                                lanes_set lane)
 {
+    if (lanes->unobserved & lane)
+        return LANES_LINE_UNKNOWN;
     if (scene->down & lane)
         return LANES_LINE_DOWN;
     if (scene->paused & lane)

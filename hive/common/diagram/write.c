@@ -176,7 +176,7 @@ static void choose_lanes(struct search *search, const struct hive_event *request
     int queens = write->lanes.count;
     write->lanes.has_client = lanes_lane(&write->lanes, "client") == queens;
     search->client = write->lanes.has_client ? LANES_BIT(queens) : 0;
-    members_mark_lanes(write->members, &write->lanes);
+    members_mark_lanes(&source, write->members, &write->lanes);
 }
 
 /* Returns the time at which the author has listed its voters for the second time, or INT64_MAX. If the voters

@@ -165,9 +165,16 @@ void claims_check_row(const struct claim_rule *rules, struct claim *claim, int64
     claim->receivers = claim_queens_of(claim, claim->row->receivers);
     if (!claims_judge(rules, claim) && !claims_judge(fault_rules, claim))
         claims_count("the sentence has a judge", false, claim);
-    for (int lane = 0; lane < claim->diagram->count; lane++)
-        EACH_QUEEN(queen, claim_queens_of(claim, LANES_BIT(lane)))
-            has_right_lines &= is_right_line(claim->row->lines[lane], truth_at(queen, scene_us));
+    for (int lane = 0; lane < claim->diagram->count; lane++) {
+        enum lanes_line line = claim->row->lines[lane];
+        bool is_address = strchr(claim->diagram->names[lane], ':');
+        EACH_QUEEN(queen, claim_queens_of(claim, LANES_BIT(lane))) {
+            if (line == LANES_LINE_UNKNOWN) /* only a former member may be left open */
+                has_right_lines &= is_address || !(truth.listed & TRUTH_BIT(queen));
+            else
+                has_right_lines &= is_right_line(line, truth_at(queen, scene_us));
+        }
+    }
     claims_count("the lines of queens that are down or paused", has_right_lines, claim);
     if (claim->row->needed)
         claims_count("the size of a majority", claim->row->needed == truth_majority(claim->voters), claim);

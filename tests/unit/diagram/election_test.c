@@ -506,11 +506,14 @@ TEST(a_former_leader_that_is_known_only_by_its_address_is_not_drawn_as_running)
     hive_story_finish(&story);
     hive_story_add(&story, &(struct hive_event){.kind = HIVE_EVENT_LEADER, .term = 1, .node = "host:4"});
     ADD(0, 4, TERMINATED, 0, 0);
-    add_candidacy(2, 3, NULL);
+    add_candidacy(2, 3, "q1,q2,q3");
     ADD(9, 2, LEADER, 0, 2);
-    find(&election, 3);
-    assert_true(election.is_won);
-    assert_false(scene_lane(&election.lanes, "host:4"));
+    draw(&election, 3, 9);
+    for (int lane = 0; lane < election.lanes.count; lane++) {
+        bool is_former = strcmp(election.lanes.names[lane], "host:4") == 0;
+        assert_int_equal(election.lanes.rows[0].lines[lane], is_former ? LANES_LINE_UNKNOWN : LANES_LINE_UP);
+    }
+    assert_int_equal(election.lanes.count, 4);
     election_finish(&election);
 }
 
