@@ -519,6 +519,14 @@ static bool begins_with_loss(const struct search *search)
     }
     if (first->kind != ELECTION_FAULT || !(first->actors & election->old_leader))
         return false;
+    /* The first step may also be a recovery, or a fault that the leader has outlasted. Whether a delay or a
+     * loss of packets has cost the leader its majority cannot be seen from the scene. */
+    bool is_slow_link = first->event->kind == HIVE_EVENT_DELAYED || first->event->kind == HIVE_EVENT_LOSSY;
+    if (!is_slow_link && loss_of_predecessor(search, first->event + 1) != first->event)
+        return false;
+    const struct hive_event *last_loss = loss_of_predecessor(search, last_request(search));
+    if (last_loss && last_loss != first->event)
+        return false;
     /* Without the names of the voters, it is unknown whether an earlier cut had cost the leader its
      * majority. */
     struct lanes_scene before = {0};

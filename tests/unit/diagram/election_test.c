@@ -499,6 +499,24 @@ TEST(an_election_has_no_duration_if_an_earlier_cut_may_have_taken_the_majority_f
     }
 }
 
+/* q2 has looked for a leader since the first fault, but q1 has led until its end. */
+TEST(an_election_has_no_duration_from_a_fault_that_the_leader_has_outlasted)
+{
+    static const enum hive_event_kind faults[][2] = {{HIVE_EVENT_PAUSED, HIVE_EVENT_RESUMED},
+                                                     {HIVE_EVENT_CUT, HIVE_EVENT_HEALED}};
+    for (size_t i = 0; i < sizeof faults / sizeof *faults; i++) {
+        begin();
+        add_for(HIVE_REASON_NONE, 0, 1, faults[i][0], faults[i][0] == HIVE_EVENT_CUT ? 2 : 0, 0);
+        ADD(200, 2, PRE_VOTE, 1, 2);
+        add_for(HIVE_REASON_NONE, 210, 1, faults[i][1], 0, 0);
+        ADD(220, 1, KILLED, 0, 0);
+        ADD(230, 2, CANDIDATE, 0, 2);
+        ADD(231, 3, VOTED, 2, 2);
+        ADD(232, 2, LEADER, 0, 2);
+        assert_false(has_duration(3));
+    }
+}
+
 /* An older launcher has reported the end of that queen by its name, and not by its address. */
 TEST(a_former_leader_that_is_known_only_by_its_address_is_not_drawn_as_running)
 {
