@@ -1,6 +1,6 @@
 /* The screen that shows the queens' Raft logs, above a list of what their entries hold. It shows the ends of
- * the logs, the place where they diverge, a decision, or a repair, in which a queen dropped entries that conflicted with
- * the leader's. */
+ * the logs, the place where they diverge, a decision, or a repair, in which a queen dropped entries that
+ * conflicted with the leader's. */
 #include <inttypes.h>
 #include <sys/param.h>
 

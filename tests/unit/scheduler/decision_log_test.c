@@ -141,7 +141,7 @@ static const char *lines_after(uint64_t after)
     return lines;
 }
 
-/* Starts the service nap with one instance on d1. Returns the instance, and sets `*since` to the last index. */
+/* Starts the service nap with one instance on d1, and returns the instance. `*since` gets the last index. */
 static uint64_t settled_instance(uint64_t *since)
 {
     uint64_t service = create("nap", 1), instance = run_on(step(service, FSM_STEP_START, 0), "d1");
