@@ -243,12 +243,13 @@ void decisions_describe(const struct decisions *decisions, const struct decision
 {
     struct hive_buffer sentence = {0};
     struct line line = {.first = decision, .last = decision};
-    for (const struct decision *part = decision; part; part = decisions_previous_in_line(decisions, part)) {
+    const struct decision *part = decision;
+    do {
         line.first = part;
         line.has_other_programs |= !is_same_program(decision, part);
         add_name(&line.drones, part->drone);
         add_name(&line.formers, part->former);
-    }
+    } while ((part = decisions_previous_in_line(decisions, part)));
     switch (decision->kind) {
     case DECISION_STARTED:
         hive_buffer_format(&sentence, "%s has started on ", decision->name);
