@@ -83,7 +83,11 @@ static int copy_file(const char *from, const char *to, const char *name, struct 
 
 int node_restore_check(const char *directory, const char *backup, struct hive_error *error)
 {
-    int code = has_queen(directory) ? 0 : checksums_check_snapshot(backup, error);
+    char *warning = NULL;
+    int code = has_queen(directory) ? 0 : checksums_check_snapshot(backup, &warning, error);
+    if (warning)
+        hive_log_warning("cannot compare the snapshot with its checksum", LOG_S("detail", warning));
+    free(warning);
     return code ? hive_error_prefix(error, code, "cannot restore") : 0;
 }
 

@@ -262,9 +262,13 @@ static int check_backup(const char *backup, char **snapshot, struct hive_error *
         return hive_error_set(error, -errno, "cannot read the backup '%s': %s", path, strerror(errno));
     if (!S_ISREG(status.st_mode))
         return hive_error_set(error, -EINVAL, "the backup %s is not a regular file", path);
-    int result = checksums_check_snapshot(backup, error);
+    char *warning;
+    int result = checksums_check_snapshot(backup, &warning, error);
     if (result)
         return hive_error_prefix(error, result, "cannot restore");
+    if (warning)
+        fprintf(stderr, "launcher: warning: %s\n", warning);
+    free(warning);
     char *other = backup_folder_describe_other_choice(backup);
     if (other)
         fprintf(stderr, "launcher: warning: %s\n", other);

@@ -102,12 +102,10 @@ enum hive_exit backup_sums_check(const char *directory, const cJSON *contents)
     return check_files(directory, list_files(contents));
 }
 
-enum hive_exit backup_sums_check_for_restore(const char *directory, const cJSON *contents)
+enum hive_exit backup_sums_check_archives(const char *directory, const cJSON *contents)
 {
-    if (!file_exists_in(directory, BACKUP_SUMS))
+    bool has_archives = cJSON_GetArraySize(hive_json_find(contents, "data")) > 0;
+    if (!has_archives || !file_exists_in(directory, BACKUP_SUMS))
         return HIVE_EXIT_OK;
-    cJSON *files = list_archives(contents);
-    if (file_exists_in(directory, BACKUP_SNAPSHOT)) /* it may have been moved to the machine of the queen */
-        cJSON_AddNullToObject(files, BACKUP_SNAPSHOT);
-    return check_files(directory, files);
+    return check_files(directory, list_archives(contents));
 }

@@ -13,8 +13,7 @@ enum hive_exit backup_sums_compute(const char *directory, const cJSON *contents,
  * HIVE_EXIT_INCOMPLETE if no fault was found, but the backup has no checksums. */
 enum hive_exit backup_sums_check(const char *directory, const cJSON *contents);
 
-/* Checks only that no archive of the backup has changed, nor its snapshot if that is present. Succeeds if the
- * backup has no checksums. */
-enum hive_exit backup_sums_check_for_restore(const char *directory, const cJSON *contents);
+/* Checks only that no archive of the backup has changed. Succeeds if the backup has no checksums. */
+enum hive_exit backup_sums_check_archives(const char *directory, const cJSON *contents);
 
 #endif

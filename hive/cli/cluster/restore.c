@@ -102,10 +102,18 @@ static int read_contents(struct restore *restore, struct hive_error *error)
 static enum hive_exit check_sums(const struct restore *restore)
 {
     cJSON *contents = backup_folder_read(restore->directory, NULL);
-    enum hive_exit status = backup_sums_check_for_restore(restore->directory, contents);
+    enum hive_exit status = backup_sums_check_archives(restore->directory, contents);
     cJSON_Delete(contents);
     if (status)
         return cli_fail(HIVE_EXIT_FAILED, "nothing was restored: " CHECKSUMS_ADVICE, restore->directory);
+
+    struct hive_error error;
+    char *warning;
+    if (checksums_check_snapshot(restore->directory, &warning, &error))
+        return cli_fail(HIVE_EXIT_FAILED, "nothing was restored: %s", error.message);
+    if (warning)
+        cli_notice("warning: %s", warning);
+    free(warning);
     return HIVE_EXIT_OK;
 }
 

@@ -36,13 +36,28 @@ static bool take_line(struct checksums *sums, char *line)
     return true;
 }
 
-int checksums_parse(struct checksums *sums, const char *directory, struct hive_buffer *content,
+/* Converts `content` to text. A NUL character, which a fault of the disk can leave, spoils only its own line.
+ * Returns 0, or a negative errno and a message. */
+static int decode(const char *path, const struct hive_buffer *content, struct hive_buffer *text,
+                  struct hive_error *error)
+{
+    hive_buffer_append(text, content->data, content->size);
+    if (hive_text_decode(path, text, NULL) == 0)
+        return 0;
+    hive_buffer_finish(text);
+    for (size_t i = 0; i < content->size; i++)
+        hive_buffer_append(text, content->data[i] ? &content->data[i] : "?", 1);
+    return hive_text_decode(path, text, error);
+}
+
+int checksums_parse(struct checksums *sums, const char *directory, const struct hive_buffer *content,
                     struct hive_error *error)
 {
     *sums = (struct checksums){.directory = directory};
+    struct hive_buffer text = {0};
     char *path = hive_format("%s/" BACKUP_SUMS, directory);
-    int result = hive_text_decode(path, content, error);
-    struct hive_lines lines = {.name = path, .rest = content->data};
+    int result = decode(path, content, &text, error);
+    struct hive_lines lines = {.name = path, .rest = text.data};
     for (char *line; !result && (line = hive_lines_next(&lines));)
         if (!take_line(sums, line) && !sums->bad_line)
             sums->bad_line = lines.number;
@@ -50,6 +65,7 @@ int checksums_parse(struct checksums *sums, const char *directory, struct hive_b
         result = hive_error_set(error, -EINVAL,
                                 "%s is damaged: it has no checksum in the format of sha256sum", path);
     hive_lines_finish(&lines);
+    hive_buffer_finish(&text);
     free(path);
     return result;
 }
@@ -73,25 +89,39 @@ void checksums_finish(struct checksums *sums)
     hive_strings_finish(&sums->digests);
 }
 
+/* Returns true if `listed` is `digest` with some damaged digits. The digests of two different files agree in
+ * about 4 of their 64 digits, and in half of them with a probability below 1e-20. */
+static bool is_damaged_copy(const char *listed, const char *digest)
+{
+    size_t equal = 0;
+    for (size_t i = 0; listed[i] && digest[i]; i++)
+        equal += listed[i] == digest[i];
+    return equal >= DIGEST_DIGITS / 2;
+}
+
 int checksums_compare(const struct checksums *sums, const char *name, const char *digest,
                       struct hive_error *error)
 {
-    bool is_listed = false;
+    const char *listed = NULL;
     for (size_t i = 0; i < sums->names.count; i++) {
         if (strcmp(sums->names.items[i], name) != 0)
             continue;
-        if (strcmp(sums->digests.items[i], digest) == 0)
+        listed = sums->digests.items[i];
+        if (strcmp(listed, digest) == 0)
             return 0;
-        is_listed = true;
     }
-    if (is_listed)
+    if (listed && is_damaged_copy(listed, digest))
+        return hive_error_set(error, -ENODATA,
+                              "%s/" BACKUP_SUMS " is damaged: the checksum for %s has some wrong digits",
+                              sums->directory, name);
+    if (listed)
         return hive_error_set(error, -EBADMSG, "%s/%s does not match its checksum in " BACKUP_SUMS,
                               sums->directory, name);
     if (sums->bad_line)
-        return hive_error_set(error, -EBADMSG,
+        return hive_error_set(error, -ENODATA,
                               "%s/" BACKUP_SUMS " is damaged: line %d is no checksum, and it has none for %s",
                               sums->directory, sums->bad_line, name);
-    return hive_error_set(error, -EBADMSG, "%s/" BACKUP_SUMS " is incomplete: it has no checksum for %s",
+    return hive_error_set(error, -ENODATA, "%s/" BACKUP_SUMS " is incomplete: it has no checksum for %s",
                           sums->directory, name);
 }
 
@@ -121,30 +151,37 @@ int checksums_digest_file(const char *path, void (*on_progress)(const void *cont
 }
 
 /* Does the work of checksums_check_snapshot for the directory of one backup. */
-static int check_snapshot_in(const char *directory, struct hive_error *error)
+static int check_snapshot_in(const char *directory, char **warning, struct hive_error *error)
 {
     struct checksums sums;
     struct hive_error fault;
+    bool has_changed = false;
     char digest[CHECKSUM_BYTES], *path = hive_format("%s/" BACKUP_SNAPSHOT, directory);
     int result = checksums_load(&sums, directory, &fault);
-    bool has_sums = result != -ENOENT;
-    int unreadable = has_sums ? checksums_digest_file(path, NULL, NULL, digest, error) : 0;
-    if (!result && !unreadable)
+    if (!result)
+        result = checksums_digest_file(path, NULL, NULL, digest, &fault);
+    if (!result) {
         result = checksums_compare(&sums, BACKUP_SNAPSHOT, digest, &fault);
+        has_changed = result == -EBADMSG;
+    }
     checksums_finish(&sums);
     free(path);
-    if (!has_sums || unreadable || !result)
-        return unreadable;
-    return hive_error_set(error, result, "%s; " CHECKSUMS_ADVICE, fault.message, directory);
+    if (has_changed)
+        return hive_error_set(error, result, "%s; " CHECKSUMS_ADVICE, fault.message, directory);
+    if (result && result != -ENOENT)
+        *warning = hive_format("%s; continuing without checking that the snapshot belongs to this backup",
+                               fault.message);
+    return 0;
 }
 
-int checksums_check_snapshot(const char *backup, struct hive_error *error)
+int checksums_check_snapshot(const char *backup, char **warning, struct hive_error *error)
 {
     struct stat status;
+    *warning = NULL;
     if (stat(backup, &status) < 0 || !S_ISDIR(status.st_mode))
         return 0;
     char *directory = backup_folder_find(backup, error);
-    int result = directory ? check_snapshot_in(directory, error) : -ENOENT;
+    int result = directory ? check_snapshot_in(directory, warning, error) : -ENOENT;
     free(directory);
     return result;
 }

@@ -28,15 +28,14 @@ struct checksums {
  * negative errno and a message. Call checksums_finish in any case. */
 int checksums_load(struct checksums *sums, const char *directory, struct hive_error *error);
 
-/* Does the same for the content of the file, which it converts in place. Returns -EINVAL if the content has
- * no checksum at all. */
-int checksums_parse(struct checksums *sums, const char *directory, struct hive_buffer *content,
+/* Does the same for the content of the file. Returns -EINVAL if the content has no checksum at all. */
+int checksums_parse(struct checksums *sums, const char *directory, const struct hive_buffer *content,
                     struct hive_error *error);
 
 void checksums_finish(struct checksums *sums);
 
-/* Returns 0 if `digest` is the checksum of the backup's file `name`. Otherwise returns -EBADMSG and a message
- * that blames that file, or BACKUP_SUMS if it has no checksum for the file. */
+/* Returns 0 if `digest` is the checksum of the backup's file `name`. Otherwise sets a message, and returns
+ * -EBADMSG if that file has changed, or -ENODATA if BACKUP_SUMS has no intact checksum for the file. */
 int checksums_compare(const struct checksums *sums, const char *name, const char *digest,
                       struct hive_error *error);
 
@@ -46,8 +45,11 @@ int checksums_digest_file(const char *path, void (*on_progress)(const void *cont
                           char digest[CHECKSUM_BYTES], struct hive_error *error);
 
 /* Checks that the snapshot that `--restore backup` means is the one that was saved in its directory. The
- * checks within a snapshot cannot notice that it is a whole snapshot of another backup. Returns 0, also if
- * `backup` is a single file or has no checksums; otherwise a negative errno and a message. */
-int checksums_check_snapshot(const char *backup, struct hive_error *error);
+ * checks within a snapshot cannot notice that it is a whole snapshot of another backup. Returns a negative
+ * errno and a message if the snapshot is known to be another one, or if the folder has no backup. Returns 0
+ * if `backup` is a single file, or lacks the checksums or the snapshot. Damaged checksums must not prevent a
+ * restore either: the function then returns 0, and sets `*warning`, which is otherwise NULL. The caller frees
+ * the warning. */
+int checksums_check_snapshot(const char *backup, char **warning, struct hive_error *error);
 
 #endif

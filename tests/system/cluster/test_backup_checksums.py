@@ -70,13 +70,37 @@ def test_checksums_are_read_in_the_forms_of_other_systems(nights, start_cluster)
     do(start_cluster(queens=1, queen_options=[f"--restore={newer}"]), "restore", str(newer))
 
 
-def test_damaged_checksums_are_blamed_and_not_the_snapshot(nights, tmp_path):
+def with_wrong_digit(line):
+    return f"{int(line[0], 16) ^ 1:x}{line[1:]}"
+
+
+def test_damaged_checksums_are_blamed_and_prevent_no_restore(nights, start_cluster):
     sums = nights[1] / "SHA256SUMS"
     contents, snapshot = sums.read_text().splitlines(keepends=True)
-    for text, fault in [("", "is damaged"), ("<html>", "is damaged"), (f"{contents}\0{snapshot}", ":2: a NUL"),
-                        (contents + snapshot[1:], "line 2"), (contents, "no checksum for snapshot")]:  # fmt: skip
+    for text, fault in [("", "is damaged"), ("<html>", "is damaged"), (f"{contents}\0{snapshot[1:]}", "line 2"),
+                        (contents + snapshot[1:], "line 2"), (contents, "no checksum for snapshot"),
+                        (contents + with_wrong_digit(snapshot), "wrong digits")]:  # fmt: skip
         sums.write_text(text)
         verified = hive("snapshot", "verify", str(nights[1]))
         assert verified.returncode == 1
-        for message in verified.stderr.decode(), refusal_of_queen(nights[1], tmp_path / "queen"):
+        cluster = start_cluster(queens=1, queen_options=[f"--restore={nights[1]}"])
+        for message in verified.stderr.decode(), cluster.queens[0].log_text(), do(cluster, "restore", str(nights[1])):
             assert str(sums) in message and fault in message and "does not match" not in message
+        assert do(cluster, "get", "night").strip() == "2"
+        cluster.stop()
+
+
+def test_the_launcher_restores_a_backup_whose_checksums_cannot_be_read(nights, state):
+    sums = nights[1] / "SHA256SUMS"
+    sums.unlink()
+    sums.mkdir()
+    result = state.run("run", "--queens=1", "--drones=0", f"--restore={nights[1]}", "--", HIVE, "get", "night")
+    assert (result.returncode, result.stdout.strip()) == (0, "2") and str(sums) in result.stderr, result
+
+
+def test_damage_in_one_line_leaves_the_other_checksums_in_force(nights, tmp_path):
+    older, newer = nights
+    sums = newer / "SHA256SUMS"
+    sums.write_bytes(bytes(8) + sums.read_bytes()[8:])
+    shutil.copy(older / "snapshot", newer)
+    assert "snapshot does not match" in refusal_of_queen(newer, tmp_path / "queen")
