@@ -164,9 +164,14 @@ int app_open(struct app *app, const struct app_options *options, int64_t interva
 void app_report_choice(struct app *app, const struct app_options *options, bool has_screen)
 {
     const char *cluster = app->source.cluster;
-    if (!*cluster || app->offers_clusters)
+    if (!*cluster)
         return;
     char *text = joined_describe_choice(options->cluster, cluster);
+    if (app->offers_clusters) { /* the menu has only launchers' clusters, and the user has not chosen yet */
+        app->ui.hides_joined_cluster = text != NULL;
+        free(text);
+        return;
+    }
     if (text)
         fprintf(stderr, "hivetop: %s\n", text);
     else if (options->ends_cluster) /* the screen covers the launcher's warning */

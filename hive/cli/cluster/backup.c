@@ -15,6 +15,7 @@
 #include "cli/tasks/drones.h"
 #include "cli/tasks/save_target.h"
 #include "client/backup_folder.h"
+#include "client/joined.h"
 #include "hive/certificate.h"
 #include "hive/clock.h"
 #include "hive/file.h"
@@ -158,6 +159,16 @@ static cJSON *list_data(const struct cli *cli, enum hive_exit *status)
     return entries;
 }
 
+/* Returns true if the command saves a launcher's cluster, but would save the joined one if no launcher ran.
+ * That is not so for a user who may not read the files of a queen's service. */
+static bool may_mean_joined_cluster(const struct cli *cli)
+{
+    char *queens = cli->is_ambiguous ? joined_format_queens() : NULL;
+    bool is_reachable = queens != NULL;
+    free(queens);
+    return is_reachable;
+}
+
 /* Fails if the folder has a backup of another cluster than the one with the id `cluster`. */
 static enum hive_exit check_no_other_cluster(const struct backup *backup, const char *cluster)
 {
@@ -193,7 +204,7 @@ static int save_state(struct backup *backup)
         status = cli_fail(HIVE_EXIT_CONFLICT, "data was created or deleted meanwhile: repeat the command");
     snprintf(cluster, sizeof cluster, "%016" PRIx64, group);
     /* A restore takes the newest backup, so one of a forgotten drill would hide those of the real cluster. */
-    if (!status && backup->cli.is_ambiguous)
+    if (!status && may_mean_joined_cluster(&backup->cli))
         status = check_no_other_cluster(backup, cluster);
     cJSON_AddStringToObject(backup->contents, "cluster", cluster);
     cJSON_AddItemToObject(backup->contents, "data", after);

@@ -63,11 +63,22 @@ static bool is_set(const char *variable)
     return value && *value;
 }
 
+/* Returns true if a queen's service has run on this machine, and this user may not read its files. The
+ * service's cluster is then found only with sudo, and a user who forgets sudo gets a launcher's cluster. */
+static bool has_closed_service(void)
+{
+    return access(SERVICE_JOINED, R_OK) < 0 && errno == EACCES;
+}
+
 char *joined_describe_choice(const char *named, const char *taken)
 {
     if (named || is_set("HIVE_CONNECT") || is_set("HIVE_CLUSTER") || hive_cluster_file_of_task())
         return NULL;
     char *queens = joined_format_queens();
+    if (!queens && has_closed_service())
+        return hive_format("using the launcher's cluster %s, not that of the service hive-queen. Choose the "
+                           "service's with sudo, or the launcher's with --cluster %s",
+                           taken, taken);
     if (!queens)
         return NULL;
     char *text = hive_format("using the launcher's cluster %s, not the one that this machine has joined. "
@@ -80,6 +91,10 @@ char *joined_describe_choice(const char *named, const char *taken)
 char *joined_describe_start(const char *started)
 {
     char *queens = joined_format_queens();
+    if (!queens && has_closed_service())
+        return hive_format("without sudo, hive and hivetop now use %s, not the cluster of the service "
+                           "hive-queen",
+                           started);
     if (!queens)
         return NULL;
     char *text =

@@ -24,6 +24,9 @@ int joined_take_addresses(struct hive_target *target, struct hive_error *error);
  * The caller frees the result. */
 char *joined_format_queens(void);
 
+/* The next two functions also count the cluster of a queen's service as joined if this user may not read the
+ * service's files. */
+
 /* Returns a text that says that a program uses the launcher's cluster `taken` instead of the joined one, and
  * how to choose either. `named` is the value of --cluster, or NULL. Returns NULL if this machine has joined
  * no cluster, or if that option or the environment has named a cluster. The caller frees the result. */

@@ -111,3 +111,33 @@ def test_the_dashboard_keeps_showing_that_it_is_not_of_the_joined_cluster(machin
     terminal.press("Down")
     await_(lambda: "using the launcher's" not in terminal.text(), "a key removes the message")
     assert "toy (NOT THE JOINED CLUSTER)" in terminal.lines()[0]
+
+
+def test_the_dashboard_shows_that_also_after_a_choice_among_several_launchers(machine, open_terminal):
+    machine.launch()
+    machine.launch("other")
+    terminal = open_terminal(machine.environment, shell=(*machine.host.enter, "sh"))
+    terminal.start()
+    terminal.await_text("toy")
+    terminal.press("Down", "Enter")
+    await_(lambda: "toy (NOT THE JOINED CLUSTER)" in terminal.lines()[0], "the header marks the chosen cluster")
+
+
+def test_a_user_who_forgets_sudo_is_told_of_the_service(state, tmp_path):
+    """The service's home is closed to other users. Root without capabilities stands for such a user."""
+    (tmp_path / "hive").mkdir(mode=0)
+
+    def run(line):
+        as_user = f"mount --bind {tmp_path} /var/lib && exec setpriv --bounding-set=-all --inh-caps=-all {BUILD}/bin/{line}"
+        result = state.run("--mount", "sh", "-c", as_user, program="unshare")
+        assert result.returncode == 0, result
+        return result.stderr
+
+    assert "sudo" in run("launcher --queens 1 --drones 0 --detach")
+    for command in "hive put a 1", "hivetop --require-well":
+        assert re.search("using the launcher's cluster hive-a.* sudo.* --cluster hive-a\n", run(command))
+        assert not run(f"{command} --cluster hive-a")
+    run(f"hive backup {state.home}/backups")
+    run("launcher stop")
+    run("launcher --queens 1 --drones 0 --detach")
+    run(f"hive backup {state.home}/backups")  # without sudo, that has never meant the service's cluster
