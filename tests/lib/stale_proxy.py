@@ -16,7 +16,6 @@ class StaleProxy:
     def __init__(self, address, others, token):
         self.seen = {}  # path -> the first answer with a value; repeated for every third read
         self.reads = 0
-        self.queen = address
         proxy = self
 
         class Handler(BaseHTTPRequestHandler):

@@ -9,7 +9,7 @@ import shutil
 import signal
 
 import pytest
-from cluster import HIVE, SLOWNESS, await_, call
+from cluster import HIVE, SLOWNESS, await_
 from launched import ELECTION
 from processes import free_ports, is_alive
 from stale_proxy import StaleProxy
@@ -139,18 +139,19 @@ def report_behind(state, kind_of_proxy):
 
 @pytest.mark.slow
 def test_a_leader_that_reads_without_asking_the_majority_is_detected(state):
-    """The old leader steps down before the writers give up on it, after a second. The seed cuts three leaders off, and a busy
-    machine gets further runs."""
+    """A real one can be caught only for about 100 ms, which a busy machine may not allow. So these queens answer from their own
+    data at any time, but only if the read may not be forwarded, as for the client that tests an isolated leader."""
 
     class Hasty(StaleProxy):
-        def reroute(self, method, path):
-            if method != "GET" or not path.startswith("/kv/") or call(self.queen, "GET", "/healthz").json()["raft_state"] != "LEADER":
-                return path
-            return path.split("?")[0] + "?consistency=stale"
+        def change(self, path, headers, body):
+            return headers, body
 
-    state.cluster(3, 0, "--port-queens", str(free_ports(3)), "--election-timeout", "200-900ms")
+        def reroute(self, method, path):
+            return path.replace("?forward=0", "?consistency=stale") if method == "GET" else path
+
+    start(state)
     with behind_proxies(state, Hasty):
-        for _ in range(4):
+        for _ in range(4):  # the seed cuts the leader off three times, unless there is none at that moment
             chaos = state.start("chaos", "--cluster", "stale", "--for", "9s", "--every", "2s", "--kinds", "cut", "--seed", "3")
             if chaos.process.wait(120 * SLOWNESS) == 7:
                 break

@@ -385,9 +385,14 @@ def test_the_data_of_a_removed_node_is_named_with_its_host(state, hosts):
     assert launcher.end() == 0
 
 
+def test_a_lesson_that_watches_programs_refuses_other_hosts(state, hosts):
+    launcher = start(state, hosts, "--name", "lab")
+    assert "runs on other hosts" in state.order("lesson", "scheduler", "--cluster", "lab", status=6)
+    assert launcher.end() == 0
+
+
 def test_a_host_is_not_forgotten_with_its_last_node(state, hosts):
     launcher = start(state, hosts, "--name", "lab", "--queens", "1")
-    assert "runs on other hosts" in state.order("lesson", "scheduler", "--cluster", "lab", status=6)
 
     def hosts_of_drones():
         return sorted(node["host"] for node in state.ledger("lab")["nodes"] if node["role"] == "drone")

@@ -178,9 +178,7 @@ def test_a_removed_leader_hands_over_although_its_messages_take_long(state, slow
     run(state, "put", "a", "1")
     state.order(*slowly)
     state.order("remove", "leader")
-    election = await_(lambda: (text := state.run("why").stdout) and "Election of term 1\n" not in text and "wins" in text and text,
-                      "the next election")  # fmt: skip
-    assert re.search("hands? over|handover", election), election
+    await_(lambda: "was removed, and hands over" in state.run("why").stdout, "the last election is a handover")
 
 
 def drone_names(state, key):
