@@ -524,7 +524,7 @@ static void write_title(const struct search *search, int copies)
     const struct write_step *commit = write_step(write, WRITE_COMMIT);
     struct hive_buffer title = {0};
     hive_buffer_format(&title, "%s: ", write->text);
-    if (commit) {
+    if (commit && !write_step(write, WRITE_LATE_COMMIT)) { /* a successor can commit the entry first */
         char time[LANES_TIME_BYTES];
         lanes_format_time(commit->time_us - write->begin_us, time);
         hive_buffer_format(&title, "committed in %s", time);

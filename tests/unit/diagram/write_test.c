@@ -314,6 +314,20 @@ TEST(a_later_leader_is_not_drawn_as_running_before_its_first_start)
     write_finish(&write);
 }
 
+/* The old leader gets its confirmations late, and does not know yet that it was replaced. */
+TEST(the_time_of_a_commit_is_not_that_of_a_second_one)
+{
+    struct write_diagram write = {0};
+    begin();
+    append_at_q1(0);
+    ADD(100, 2, LEADER, 0, .term = 2);
+    ADD(110, 2, COMMITTED, 0, ENTRY);
+    ADD(200, 1, COMMITTED, 0, ENTRY);
+    draw(&write, 3, 20);
+    assert_string_equal(write.title, "x=1: committed");
+    write_finish(&write);
+}
+
 TEST(queens_that_report_no_steps_get_none_drawn)
 {
     begin();
