@@ -432,13 +432,31 @@ static void sort_steps(struct write_diagram *write)
     }
 }
 
+/* Returns the scene before the story's first event. A later leader may not have existed yet, and a full story
+ * drops its oldest events, such as the pause of a queen that is resumed later. */
+static struct lanes_scene first_scene(const struct search *search)
+{
+    const struct write_diagram *write = search->write;
+    struct lanes_scene scene = {0};
+    lanes_set seen = 0;
+    for (int lane = 0; lane < write->lanes.count; lane++)
+        if (members_has_come_after(search->story, write->lanes.names[lane], write->begin_us))
+            scene.down |= LANES_BIT(lane);
+    for (const struct hive_event *event = search->story->items; event < story_end(search->story); event++) {
+        if (!event_is_in(event->kind, EVENTS_OF_PROCESSES))
+            continue;
+        lanes_set queen = scene_lane(&write->lanes, event->node);
+        if (event->kind == HIVE_EVENT_RESUMED)
+            scene.paused |= queen & ~seen;
+        seen |= queen;
+    }
+    return scene;
+}
+
 static void set_scenes(const struct search *search)
 {
     struct write_diagram *write = search->write;
-    struct lanes_scene scene = {0};
-    for (int lane = 0; lane < write->lanes.count; lane++) /* a later leader may not have existed yet */
-        if (members_has_come_after(search->story, write->lanes.names[lane], write->begin_us))
-            scene.down |= LANES_BIT(lane);
+    struct lanes_scene scene = first_scene(search);
     const struct hive_event *event = search->story->items;
     for (struct write_step *step = write->steps; step < write->steps + write->count; step++) {
         for (; event < story_end(search->story) && event->time_us <= step->time_us; event++) {

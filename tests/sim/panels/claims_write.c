@@ -234,8 +234,16 @@ static bool had_next_index(const struct claim *claim, int leader, int follower)
     return false;
 }
 
+/* The truth has one state for each moment, so it misses a next index that the leader has passed in the same
+ * moment. The entries that the leader has sent from there show it. */
 static bool is_guess(const struct claim *claim)
 {
+    EACH_MESSAGE(message, leader_of(claim), claim_queen(claim->names[0])) {
+        if (message->time_us == claim->time_us && !message->has_arrived &&
+            message->content.type == RAFT_APPEND_ENTRIES &&
+            message->content.append_entries.prev_log_index + 1 == claim->numbers[0])
+            return true;
+    }
     return had_next_index(claim, leader_of(claim), claim_queen(claim->names[0]));
 }
 

@@ -328,6 +328,18 @@ TEST(the_time_of_a_commit_is_not_that_of_a_second_one)
     write_finish(&write);
 }
 
+/* A full story has dropped the event of the pause. */
+TEST(a_queen_was_paused_until_it_is_resumed)
+{
+    struct write_diagram write = {0};
+    begin();
+    append_at_q1(0);
+    ADD(900, 3, RESUMED, 0, .term = 0);
+    draw(&write, 3, 20);
+    assert_int_equal(write.lanes.rows[0].lines[2], LANES_LINE_PAUSED);
+    write_finish(&write);
+}
+
 TEST(queens_that_report_no_steps_get_none_drawn)
 {
     begin();
