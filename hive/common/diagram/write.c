@@ -143,7 +143,7 @@ static const char *participant_of(const struct search *search, const struct hive
     if (event->kind == HIVE_EVENT_LEADER && is_open && event->term > write->term)
         return event->node;
     /* The members of that time got their copies at once. */
-    bool is_at_once = search->appended && event->time_us < search->appended->time_us + TURN_US;
+    bool is_at_once = is_open && event->time_us < search->appended->time_us + TURN_US;
     if (event->kind == HIVE_EVENT_SENT && !write->members.voters && is_of_entry(write, event) && is_at_once)
         return event->peer;
     return NULL;

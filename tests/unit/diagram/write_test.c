@@ -340,6 +340,20 @@ TEST(a_queen_was_paused_until_it_is_resumed)
     write_finish(&write);
 }
 
+/* An older release does not name its voters. */
+TEST(a_queen_that_joins_right_after_the_commit_has_no_lane)
+{
+    struct write_diagram write = {0};
+    begin();
+    ADD(0, 1, WRITE_SENT, 0, .from = 1);
+    ADD(1, 1, APPENDED, 0, ENTRY, .from = 1, .voters = 1);
+    ADD(2, 1, COMMITTED, 0, ENTRY);
+    ADD(4, 1, SENT, 2, ENTRY);
+    draw(&write, 2, 20);
+    assert_false(scene_lane(&write.lanes, "q2"));
+    write_finish(&write);
+}
+
 TEST(queens_that_report_no_steps_get_none_drawn)
 {
     begin();
