@@ -218,6 +218,28 @@ void ending_restart_in_election(struct trial *trial)
 
 /* ---- logs ---- */
 
+/* The witness does not know yet that the new leader's put is committed. If the old leader answers its rejection
+ * with another append, in the term that it has just taken from the witness, it replaces that put by its own. No
+ * other peer of the next majority has the put. These two have just taken snapshots, so their repairs must stop right after a snapshot. */
+void ending_append_after_reply(struct trial *trial)
+{
+    int old = trial->leader;
+    unsigned stale = move_followers(trial, ALL, 1), majority = ALL & ~stale & ~ONLY(old);
+    contract_order(trial, majority, "no-snapshots", NULL);
+    contract_order(trial, ONLY(old) | stale, "all-snapshots", NULL);
+    contract_require_agreement(trial, 0);
+    if (!trial_expect(trial, trial->leader == old, "there was an unplanned election"))
+        return;
+    trial_connect(trial, ONLY(old), stale, majority);
+    move_strand(trial, old, 0, 1);
+    move_put_and_kill_leader(trial, majority);
+    unsigned witness = move_followers(trial, majority, 1), side = ONLY(old) | stale | witness;
+    campaign_introduce(trial, old, witness);
+    trial_wait(trial, SETTLE_MS);
+    move_cut_off(trial, side);
+    clients_require(trial, PUT, 0, side);
+}
+
 /* The rival's entry has a later term than the one that replaces it, so a follower that takes only an earlier
  * term for a conflict keeps the entry, and applies it. */
 void ending_conflict_of_later_term(struct trial *trial)

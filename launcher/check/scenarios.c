@@ -18,7 +18,7 @@ const struct scenario scenarios[] = {
     {"deposed-append", "entries from a leader that was replaced", script_deposed_append,
      .rule = &rule_of_terms, .lab = LAB_WHOLE_LOG},
     {"isolated-write", "a put at a leader in the minority", script_isolated_write, .rule = &rule_of_conflicts,
-     .other_rule = &rule_of_commits},
+     .other_rule = &rule_of_commits, .ending = ending_append_after_reply},
     {"stale-follower", "a follower that lacks puts tries to lead", script_stale_follower,
      .rule = &rule_of_logs, .lab = LAB_WHOLE_LOG, .ending = ending_vote_after_snapshot},
     {"longer-log", "a longer, but older log tries to lead", script_longer_log, .rule = &rule_of_last_terms,

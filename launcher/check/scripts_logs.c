@@ -198,6 +198,7 @@ void script_slow_replies(struct trial *trial)
     move_cut_off(trial, ONLY(old));
     uint64_t put = move_strand(trial, old, 0, 1);
     trial->requests[put].rule = &rule_of_slow_replies;
+    contract_order(trial, ONLY(old), "all-snapshots", NULL); /* a snapshot must not commit the next entry */
     move_deliver_late(trial, followers, ONLY(old), "a reply");
     clients_require(trial, PUT, 1, followers);
     uint64_t get = clients_send(trial, GET, 1, old, SETTLE_MS);
@@ -377,13 +378,6 @@ static void write_past_snapshot(struct trial *trial)
     pass_snapshot(trial);
 }
 
-static void restart_and_agree(struct trial *trial, unsigned replicas)
-{
-    trial_kill(trial, replicas);
-    trial_start(trial, replicas);
-    contract_require_agreement(trial, 0);
-}
-
 /* Tests a lab's snapshots across restarts. Two followers need a snapshot that their leader has loaded at a
  * restart. They restart with it at once, and later get an older snapshot. Returns false if an election has
  * made the late snapshot harmless. */
@@ -401,14 +395,20 @@ static bool restart_with_snapshots(struct trial *trial)
     trial_start(trial, stale);
     await_followers(trial);
     traffic_keep(trial, ONLY(leader));
-    restart_and_agree(trial, stale);
+    trial_kill(trial, stale);
+    trial_start(trial, stale);
+    contract_require_agreement(trial, 0);
     write_past_snapshot(trial);
     await_followers(trial);
     move_deliver_late(trial, ONLY(leader), stale, "a snapshot");
     bool has_snapshot = trial->traffic.senders[leader].kept[FIRST_OF(stale)].data.size > 0;
     bool is_outdated = has_snapshot && trial_highest_term(trial, stale) != term;
     contract_require_agreement(trial, 0);
-    restart_and_agree(trial, ALL);
+    trial_kill(trial, ALL);
+    trial_start(trial, stale);
+    move_deliver_late(trial, ONLY(leader), stale, "a snapshot"); /* before a leader names its commit index */
+    trial_start(trial, ALL);
+    contract_require_agreement(trial, 0);
     return !is_outdated;
 }
 

@@ -157,12 +157,24 @@ void script_two_candidates(struct trial *trial)
     write_and_read_at_rivals(trial, pair);
 }
 
+/* Returns a follower. For a lab, it is a leader that was replaced while it was cut off, and so has voted for
+ * nobody in this term. A vote that is left from an earlier term would make it refuse its rival by chance. */
+static int follower_without_vote(struct trial *trial)
+{
+    int old = move_settle(trial, ALL);
+    if (trial->settings->is_lab) {
+        clients_require(trial, PUT, 0, move_cut_off(trial, ONLY(old)));
+        move_heal(trial);
+        contract_require_agreement(trial, 0);
+    }
+    return old == trial->leader ? move_follower(trial, 2) : old;
+}
+
 /* Lets a candidate that has one other vote ask its rival for a vote, while the remaining two replicas elect
  * that rival. If the rival forgets that it has voted for itself, both candidates lead. */
 void script_own_vote(struct trial *trial)
 {
-    move_settle(trial, ALL);
-    int one = move_follower(trial, 1), other = move_follower(trial, 2);
+    int other = follower_without_vote(trial), one = FIRST_OF(move_followers(trial, ~ONLY(other), 1));
     unsigned pair = ONLY(one) | ONLY(other), voters = ALL & ~pair, asked = ONLY(trial->leader) | ONLY(other);
     bool is_same_term = keep_rival_requests(trial, one, other, voters & ~asked);
     uint64_t term = term_of(trial, one);

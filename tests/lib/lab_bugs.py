@@ -29,6 +29,8 @@ OTHER_BUGS = {
     "stale-follower": ("empty-log-term", "elected without the committed entry"),
     "repaired-voter": ("only-earlier-conflicts", TWO_COMMANDS),
     "divergent-log": ("probe,commit-beyond", TWO_COMMANDS),
+    "isolated-write": ("retry-when-deposed", TWO_COMMANDS),
+    "own-vote": ("keep-old-vote", TWO_LEADERS),
     "late-replies": ("keep-match", NO_MAJORITY),
     "two-candidates": ("append-frees-vote", TWO_LEADERS),
 }

@@ -211,9 +211,11 @@ func (rf *Raft) canvass() {
 }
 
 func (rf *Raft) campaign() {
-	rf.Term, rf.VotedFor, rf.role = rf.Term+1, rf.me, candidate
+	rf.Term, rf.role = rf.Term+1, candidate
 	if has["no-own-vote"] {
 		rf.VotedFor = nobody
+	} else if !has["keep-old-vote"] {
+		rf.VotedFor = rf.me
 	}
 	if !has["candidate-forgets"] {
 		rf.save()
@@ -399,7 +401,7 @@ func (rf *Raft) replicate(peer, term int) {
 		case !hasReply:
 			goesOn = has["repeat-as-follower"]
 		case !has["ignore-reply-term"] && rf.seeTerm(reply.Term):
-			goesOn = false
+			goesOn = has["retry-when-deposed"]
 		case !isCurrent:
 			goesOn = has["go-on-as-follower"] && !reply.Success && reply.Term > args.Term
 		case reply.Success:

@@ -63,7 +63,7 @@ def test_each_scenario_has_a_bug_or_is_skipped():
 @pytest.mark.slow
 @pytest.mark.parametrize("bugs", [
     *(pytest.param({name: BUGS[name] for name in group}, id=f"from-{group[0]}") for group in in_groups(list(BUGS))),
-    pytest.param(OTHER_BUGS, id="other"),
+    *(pytest.param({name: OTHER_BUGS[name] for name in group}, id=f"other-from-{group[0]}") for group in in_groups(list(OTHER_BUGS))),
     pytest.param(BUGS_WITH_ONE_CALL, id="one-call"),
 ])
 def test_each_scenario_convicts_its_bug(state, package, bugs):
