@@ -31,6 +31,7 @@
 #define QUEENS_DEFAULT 5 /* of a temporary cluster */
 #define FOR_DEFAULT    60000
 #define EVERY_DEFAULT  3000
+#define OVERTIME_MS    15000 /* after --for, for the first write since the first fault */
 #define RECOVERY_MS    60000 /* for all queens to come back after the last fault */
 #define ANSWER_MS      1000  /* for the queens to answer the observer */
 #define POLL_MS        50
@@ -201,34 +202,65 @@ static void report_deaths(struct chaos *chaos)
     hive_cluster_file_finish(&file);
 }
 
-/* Returns early after a signal, and when the cluster has ended. */
+/* Returns true after a signal, and if the cluster has ended. */
+static bool is_ended_early(const struct chaos *chaos)
+{
+    return interrupted_by || !hive_cluster_file_is_running(&chaos->cluster_file);
+}
+
+/* Returns before that time if the run is ended early. */
 static void sleep_until(struct chaos *chaos, int64_t until_ms)
 {
     int64_t left_ms;
     struct pollfd reader = {.fd = STDOUT_FILENO}; /* an event: there is none any more, as in `chaos | head` */
-    while (!interrupted_by && hive_cluster_file_is_running(&chaos->cluster_file) &&
-           (left_ms = until_ms - hive_clock_monotonic_ms()) > 0) {
+    while (!is_ended_early(chaos) && (left_ms = until_ms - hive_clock_monotonic_ms()) > 0) {
         if (poll(&reader, 1, (int)(left_ms < POLL_MS ? left_ms : POLL_MS)) > 0)
             interrupted_by = SIGPIPE;
         report_deaths(chaos);
     }
 }
 
+/* Returns true if a fault was started, but no write has been acknowledged since the first one. */
+static bool lacks_write(struct chaos *chaos, struct injector *injector)
+{
+    bool is_idle = injector_is_idle(injector); /* first, since a fault can take effect and end meanwhile */
+    int64_t effect_us = injector_first_effect_us(injector);
+    if (!effect_us)
+        return !is_idle;
+    return !chaos_clients_have_written_since(chaos->clients, effect_us);
+}
+
+/* A run passes only with a write after its first fault. In a short run, that fault can come so late that a
+ * correct cluster is still electing a leader at the end. So the run goes on until there is such a write. */
+static void await_write(struct chaos *chaos, struct injector *injector)
+{
+    int64_t until_ms = hive_clock_monotonic_ms() + OVERTIME_MS;
+    if (is_ended_early(chaos) || !lacks_write(chaos, injector))
+        return;
+    char *text = hive_format("waiting up to %d s for a write", OVERTIME_MS / 1000);
+    report_progress(chaos, text);
+    free(text);
+    while (!is_ended_early(chaos) && lacks_write(chaos, injector) && hive_clock_monotonic_ms() < until_ms)
+        sleep_until(chaos, hive_clock_monotonic_ms() + POLL_MS);
+}
+
 static void inject_faults(struct chaos *chaos, struct chaos_report *report)
 {
     const struct injector_config config = {.observer = chaos->observer,
                                            .began_ms = chaos->began_ms,
+                                           .for_ms = chaos->schedule.settings.for_ms,
                                            .report = report_progress,
                                            .on_leader_isolated = probe_old_leader,
                                            .context = chaos};
     struct injector *injector = chaos_schedule_injector(&chaos->schedule, config);
     for (size_t i = 0; i < chaos->schedule.plan.count; i++) {
         sleep_until(chaos, chaos->began_ms + chaos->schedule.plan.faults[i].at_ms);
-        if (interrupted_by || !hive_cluster_file_is_running(&chaos->cluster_file))
+        if (is_ended_early(chaos))
             break;
         report->skipped += !injector_start(injector, &chaos->schedule.plan.faults[i]);
     }
     sleep_until(chaos, chaos->began_ms + chaos->schedule.settings.for_ms);
+    await_write(chaos, injector);
     report->faults_until_us = chaos_clients_time_us(chaos->clients, hive_clock_monotonic_us());
     injector_stop(injector);
     report->faults_from_us = report->faults_until_us;

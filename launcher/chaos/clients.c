@@ -69,6 +69,7 @@ struct chaos_clients {
     atomic_uint keys; /* that were used so far */
     pthread_mutex_t lock;
     struct hive_history history; /* under the lock */
+    int64_t newest_write_us;     /* under the lock: the latest beginning of an acknowledged write */
 };
 
 static uint64_t draw(struct client *client, uint64_t below)
@@ -164,11 +165,15 @@ static uint64_t record_begin(struct chaos_clients *all, const struct hive_histor
 static void record_end(struct chaos_clients *all, const struct hive_history_op *op,
                        const struct hive_history_op *answer)
 {
+    bool is_acknowledged_write = op->type != HIVE_HISTORY_READ && answer->outcome == HIVE_HISTORY_DONE &&
+                                 answer->status == HIVE_HISTORY_OK;
     pthread_mutex_lock(&all->lock);
     hive_history_return(&all->history, op->number, answer, now_us(all));
+    int64_t invoked_us = all->history.ops[op->number].invoked_us;
+    if (is_acknowledged_write && invoked_us > all->newest_write_us)
+        all->newest_write_us = invoked_us;
     pthread_mutex_unlock(&all->lock);
-    if (op->type != HIVE_HISTORY_READ && answer->outcome == HIVE_HISTORY_DONE &&
-        answer->status == HIVE_HISTORY_OK)
+    if (is_acknowledged_write)
         atomic_fetch_add(&all->acknowledged, 1);
 }
 
@@ -306,6 +311,14 @@ struct chaos_clients *chaos_clients_start(const struct hive_system *sys, const s
 size_t chaos_clients_acknowledged(struct chaos_clients *all)
 {
     return atomic_load(&all->acknowledged);
+}
+
+bool chaos_clients_have_written_since(struct chaos_clients *all, int64_t monotonic_us)
+{
+    pthread_mutex_lock(&all->lock);
+    bool has_written = all->newest_write_us >= chaos_clients_time_us(all, monotonic_us);
+    pthread_mutex_unlock(&all->lock);
+    return has_written;
 }
 
 int64_t chaos_clients_time_us(const struct chaos_clients *all, int64_t monotonic_us)

@@ -20,6 +20,9 @@ struct chaos_clients *chaos_clients_start(const struct hive_system *sys, const s
 /* Writes that were acknowledged so far. */
 size_t chaos_clients_acknowledged(struct chaos_clients *clients);
 
+/* Returns true if a write that began at or after this time of the monotonic clock has been acknowledged. */
+bool chaos_clients_have_written_since(struct chaos_clients *clients, int64_t monotonic_us);
+
 /* Has one more client change a key at the addresses `others`, and then read it at `address`, where the leader
  * is being isolated. Returns at once. */
 void chaos_clients_probe(struct chaos_clients *clients, const char *address,

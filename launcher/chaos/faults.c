@@ -287,6 +287,18 @@ static void report_isolation(struct injector *injector, const struct chaos_fault
         config->on_leader_isolated(config->context, queens[leader].address, &others);
 }
 
+/* Returns true if the fault stays in effect beyond the end of the plan. */
+static bool is_held(struct injector *injector, const struct chaos_fault *fault)
+{
+    const struct injector_config *config = &injector->config;
+    if (!config->for_ms || fault->until_ms < config->for_ms)
+        return false;
+    pthread_mutex_lock(&injector->lock);
+    size_t left = config->queens - (size_t)__builtin_popcountll(injector->away);
+    pthread_mutex_unlock(&injector->lock);
+    return left > config->queens / 2;
+}
+
 static void *run(void *context)
 {
     struct injection *injection = context;
@@ -306,9 +318,12 @@ static void *run(void *context)
         report(injector, "failed: ", fault, error.message);
     if (fault->takes_majority) /* it lasts its whole time, however long the injection has taken */
         until_ms = hive_clock_monotonic_ms() + fault->until_ms - fault->at_ms;
-    while (!atomic_load(&injector->is_stopping) && hive_clock_monotonic_ms() < until_ms &&
-           chaos_fault_lasts(fault))
+    while (chaos_fault_lasts(fault) && !atomic_load(&injector->is_stopping)) {
+        bool is_over = hive_clock_monotonic_ms() >= until_ms;
+        if (is_over && !(is_injected && is_held(injector, fault)))
+            break;
         poll(NULL, 0, POLL_MS);
+    }
     pthread_mutex_lock(&injector->lock);
     if (is_injected && chaos_fault_lasts(fault))
         majority_remove_fault(&injector->majority, fault, hive_clock_monotonic_ms());
@@ -385,9 +400,20 @@ void injector_await_effect(struct injector *injector)
     pthread_mutex_unlock(&injector->lock);
 }
 
-int64_t injector_first_effect_us(const struct injector *injector)
+bool injector_is_idle(struct injector *injector)
 {
-    return injector->first_effect_us;
+    pthread_mutex_lock(&injector->lock);
+    bool is_idle = injector->running == 0;
+    pthread_mutex_unlock(&injector->lock);
+    return is_idle;
+}
+
+int64_t injector_first_effect_us(struct injector *injector)
+{
+    pthread_mutex_lock(&injector->lock);
+    int64_t effect_us = injector->first_effect_us;
+    pthread_mutex_unlock(&injector->lock);
+    return effect_us;
 }
 
 struct majority_losses injector_majority_losses(struct injector *injector)

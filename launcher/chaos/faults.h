@@ -24,6 +24,9 @@ struct injector_config {
     uint64_t down;
     /* The beginning of the plan; monotonic. */
     int64_t began_ms;
+    /* If it is not 0: the length of the plan. The faults that last until its end then stay until
+     * injector_stop, as long as they leave a majority. */
+    int64_t for_ms;
     /* Reports what happens; any thread, but one at a time. */
     void (*report)(void *context, const char *text);
     /* If it is not NULL: called just before the leader at `address` is cut off or paused, after which it
@@ -44,9 +47,11 @@ bool injector_start(struct injector *injector, const struct chaos_fault *fault);
  * awaits only the beginning. */
 void injector_await_effect(struct injector *injector);
 
-/* Returns the monotonic time at which the first fault took effect, or 0 if none has. Call it after
- * injector_stop. */
-int64_t injector_first_effect_us(const struct injector *injector);
+/* Returns true if all faults that were started have ended or failed. */
+bool injector_is_idle(struct injector *injector);
+
+/* Returns the monotonic time at which the first fault took effect, or 0 if none has so far. */
+int64_t injector_first_effect_us(struct injector *injector);
 
 /* Returns the times for which the faults have left no majority so far. */
 struct majority_losses injector_majority_losses(struct injector *injector);

@@ -228,7 +228,7 @@ void chaos_report_describe(const struct chaos_report *report, struct hive_buffer
                        report->acknowledged, report->unknown, report->refused, report->without_effect);
     if (report->lost || !report->keys_wrong) /* later writes can hide a loss from the last read */
         hive_buffer_format(text, "; %d lost", report->lost);
-    hive_buffer_format(text, "\n              %d were acknowledged during the faults",
+    hive_buffer_format(text, "\n              %d were acknowledged after the first fault",
                        report->acknowledged_during_faults);
     hive_buffer_format(text, "\n  longest gap %.1f s without an acknowledged write\n",
                        (double)report->longest_gap_ms / 1000);

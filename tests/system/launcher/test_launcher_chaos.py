@@ -10,7 +10,7 @@ import signal
 
 import pytest
 from cluster import HIVE, SLOWNESS, await_
-from launched import ELECTION
+from launched import CALM_ELECTION, ELECTION
 from processes import free_ports, is_alive
 from stale_proxy import StaleProxy
 
@@ -216,10 +216,12 @@ def test_a_run_whose_only_writes_come_after_the_faults_does_not_pass(state):
     start(state)
     state.order("kill", "q1", "q2")
     chaos = state.start("chaos", "--for", "2s", "--every", "500ms", "--kinds", "delay", "--seed", "1")
+    chaos.await_text("waiting up to")
+    chaos.signal(signal.SIGINT)  # the next test waits for the whole time
     chaos.await_text("all faults removed")
     state.order("restart", "q1")
-    finish(chaos, status=8)
-    assert "no write was acknowledged" in chaos.text
+    finish(chaos, status=-signal.SIGINT)
+    assert "the checks could not decide" in chaos.text and "no write was acknowledged" in chaos.text
 
 
 def test_writes_before_the_first_fault_do_not_make_a_run_pass(state):
@@ -237,13 +239,28 @@ def test_writes_before_the_first_fault_do_not_make_a_run_pass(state):
     assert report["writes"]["acknowledged_during_faults"] == 0
 
 
+def test_a_fault_just_before_the_end_stays_until_the_cluster_has_acknowledged_a_write(state):
+    """The plan pauses the leader for the last 62 ms, which is far too short for an election."""
+    state.cluster(3, 0, "--election-timeout", CALM_ELECTION)
+    report = report_of(state.start("chaos", "--for", "2s", "--every", "1500ms", "--kinds", "pause", "--seed", "17", "--json"))
+    assert report["plan"] == [{"at_ms": 1938, "until_ms": 2000, "fault": "pause leader"}]
+    assert report["writes"]["acknowledged_during_faults"] > 0
+    assert report["terms"]["last"] > report["terms"]["first"], "a successor has acknowledged the write"
+
+
+def test_a_last_fault_that_leaves_no_majority_ends_on_time(state):
+    """Each fault takes the only queen down, and the last one lasts until the end."""
+    state.cluster(1, 0)
+    report = report_of(state.start("chaos", "--harsh", "--for", "1s", "--every", "200ms", "--kinds", "kill", "--seed", "1", "--json"))
+    assert report["plan"][-1]["until_ms"] == 1000 and report["writes"]["acknowledged_during_faults"] > 0
+
+
 @pytest.mark.parametrize("kind", ["kill", "pause", "stop", "cut"])
 def test_a_harsh_run_takes_the_majority_down_and_reports_for_how_long(state, kind):
     """The clients are the judge: they get no acknowledgement for at least that time."""
     state.cluster(5, 0, "--port-queens", str(free_ports(5)), "--election-timeout", ELECTION)
     chaos = state.start("chaos", "--harsh", "--kinds", kind, "--for", f"{6 * SLOWNESS}s", "--every", "1h", "--json")
-    assert chaos.process.wait(120 * SLOWNESS) in (0, 8), chaos.text  # a busy machine may need the rest of the run for an election
-    report = report_of(chaos, status=chaos.process.returncode)
+    report = report_of(chaos)
     lost = report["majority_lost"]
     assert report["faults"][kind] == lost["count"] == 1 and report["linearizable"] and report["recovered"]
     assert 0 < lost["max_ms"] == lost["total_ms"] < report["writes"]["longest_silence_ms"] + 500 * SLOWNESS
