@@ -2,7 +2,7 @@
  *
  * A run waits for one entry at a time, while the others can change. A service that was up can fail, so the
  * run looks at all services once more at its end. A later run can replace a service while this run waits for
- * a long job, so the wait for a job also records which services are up. */
+ * a long job, so the wait for a job also follows the services that are not up yet. */
 #include "cli/applications/apply.h"
 #include "cli/tasks/failure.h"
 #include "client/data_copy.h"
@@ -66,6 +66,11 @@ enum sight {
     SIGHT_UP,        /* the service is up, and has no fault that this run has yet to report */
 };
 
+static bool is_steady(const struct hive_task *service)
+{
+    return strcmp(service->phase, "steady") == 0;
+}
+
 static enum sight judge_sight(const struct application_entry *entry, const struct step *step,
                               const cJSON *json)
 {
@@ -76,40 +81,56 @@ static enum sight judge_sight(const struct application_entry *entry, const struc
     if (hive_task_is_finished(&service) || !has_program || !has_replicas)
         return SIGHT_CHANGED;
     bool has_new_fault = *service.obstacle || (*service.shortfall && !step->has_shortfall);
-    return strcmp(service.phase, "steady") == 0 && !has_new_fault ? SIGHT_UP : SIGHT_UNSETTLED;
+    return is_steady(&service) && !has_new_fault ? SIGHT_UP : SIGHT_UNSETTLED;
 }
 
-/* Requests the service of entry `index` once, and returns what it shows. Sets `*revision` to the service's
- * present revision, unless `revision` is NULL or no leader has answered. */
-static enum sight look_at_service(const struct apply *apply, size_t index, int *revision)
+/* Requests the service of entry `index` once, and returns what it shows. Sets `*json` to the answer, which
+ * the caller deletes, or to NULL. */
+static enum sight look_at_service(const struct apply *apply, size_t index, cJSON **json)
 {
     const struct step *step = &apply->steps[index];
     struct cli cli = apply->cli;
     struct hive_task service;
-    cJSON *json;
-    enum sight sight = SIGHT_UNKNOWN;
     cli_wait_begin(&cli, &apply->wait);
-    if (cli_task_get(&cli, step->id, &service, &json) == HIVE_EXIT_OK)
-        sight = judge_sight(&apply->application.entries[index], step, json);
-    if (sight != SIGHT_UNKNOWN && revision)
-        *revision = service.revision;
-    cJSON_Delete(json);
-    return sight;
+    if (cli_task_get(&cli, step->id, &service, json) != HIVE_EXIT_OK)
+        return SIGHT_UNKNOWN;
+    return judge_sight(&apply->application.entries[index], step, *json);
 }
 
-/* Records which services are up, without waiting for any. It does nothing while the run has changes left,
- * since a later run then waits for this one. */
-static void record_services_that_are_up(struct apply *apply)
+/* Reports from now on that the run awaits the entry `name`. That is progress only if it awaited another. */
+static void turn_to(struct apply *apply, const char *name)
 {
-    for (size_t i = 0; i < apply->application.count && !apply->run.report.has_changes_left; i++) {
-        struct step *step = &apply->steps[i];
-        if (!apply->application.entries[i].is_service || step->is_ready)
+    if (strcmp(apply->run.report.entry, name) != 0)
+        run_advance_to(&apply->run, name);
+}
+
+/* Records which services are up while the run waits for the job `job_name`. The first service that is still
+ * on its way counts as the awaited entry, so that a rolling update is progress, as it is without the job.
+ * None of this is needed while the run has changes left, since a later run then waits for the job. */
+static void follow_services(struct apply *apply, const char *job_name)
+{
+    bool is_following = false;
+    if (apply->run.report.has_changes_left)
+        return;
+    for (size_t i = 0; i < apply->application.count; i++) {
+        const struct application_entry *entry = &apply->application.entries[i];
+        cJSON *json;
+        if (!entry->is_service || apply->steps[i].is_ready)
             continue;
-        enum sight sight = look_at_service(apply, i, NULL);
+        enum sight sight = look_at_service(apply, i, &json);
+        struct hive_task service = hive_task_of(json);
+        apply->steps[i].is_ready = sight == SIGHT_UP;
+        if (!is_following && sight == SIGHT_UNSETTLED && !is_steady(&service)) {
+            turn_to(apply, entry->name);
+            run_on_service(&apply->cli, &service);
+            is_following = true;
+        }
+        cJSON_Delete(json);
         if (sight == SIGHT_UNKNOWN)
             return;
-        step->is_ready = sight == SIGHT_UP;
     }
+    if (!is_following)
+        turn_to(apply, job_name);
 }
 
 /* Waits until the service is up as the entry describes it. Fails with HIVE_EXIT_CONFLICT if another command
@@ -155,7 +176,7 @@ static enum hive_exit await_success(struct apply *apply, const char *name, const
         if (result == HIVE_EXIT_FAILED)
             cli_failure_print_output(&cli, id);
         if (!result && pause_ms == cli_longer_pause(pause_ms))
-            record_services_that_are_up(apply);
+            follow_services(apply, name);
         cJSON_Delete(json);
     }
     return result;
@@ -184,7 +205,11 @@ enum hive_exit apply_check_services_again(struct apply *apply)
         struct step *step = &apply->steps[i];
         if (!entry->is_service || wants_no_instances(entry))
             continue;
-        enum sight sight = look_at_service(apply, i, &step->revision);
+        cJSON *json;
+        enum sight sight = look_at_service(apply, i, &json);
+        if (sight != SIGHT_UNKNOWN)
+            step->revision = hive_task_of(json).revision;
+        cJSON_Delete(json);
         step->is_ready = sight == SIGHT_UP || sight == SIGHT_CHANGED;
         result = apply_await_entry(apply, i);
     }

@@ -264,6 +264,26 @@ def test_a_hotfix_goes_on_beside_a_long_job_that_an_earlier_apply_only_awaits(sh
     assert shop.migrations()[2:] == ["begin 1", "end 1"]
 
 
+@pytest.mark.slow
+def test_a_rolling_update_is_progress_while_its_apply_awaits_a_job(shop):
+    """The job is awaited first, since `web` depends on it. The five instances of `api` take more than 15 s."""
+
+    def release(api, migration):
+        services = {"web": program(0, depends_on=["migrate"]), "api": program(api, replicas=5)}
+        return {"services": services, "jobs": shop.migration(migration)}
+
+    shop.finish_migrations()
+    shop.apply(*WAIT, **release(0, 0))
+    (shop.folder / "go").unlink()
+    first = shop.start("--wait", **release(1, 1))
+    await_line(first, "api: updated")
+    second = shop.start(**release(2, 1))
+    await_(lambda: shop.task("api")["outdated"] <= 2 or second.poll() is not None, "most instances are replaced")
+    await_end(second, 0)
+    shop.finish_migrations()
+    assert "shop is ready" in await_end(first, 0)
+
+
 def test_the_rollback_that_a_queued_apply_names_ends_a_bad_deploy(shop):
     shop.apply(*WAIT, services={"web": program(1)})
     bad = shop.start("--wait", services={"web": shop.server(2)})
