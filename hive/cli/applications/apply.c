@@ -723,6 +723,25 @@ static enum hive_exit find_ended(struct apply *apply, struct step *awaited)
     return result;
 }
 
+/* Warns if the entry `name`, which has ended before this command, may still run on a lost drone. A request
+ * that fails changes no exit status, since there is nothing to stop. */
+static void warn_of_earlier_strays(const struct apply *apply, const char *name)
+{
+    enum hive_exit ignored;
+    cJSON *problem = cli_swap_problem(NULL);
+    cJSON *all = cli_task_named(&apply->cli, name, &ignored);
+    const cJSON *listed, *newest = NULL, *list = hive_json_find(all, "tasks");
+    cJSON_ArrayForEach(listed, list) {
+        if (is_independent(listed) && strcmp(hive_task_of(listed).application, apply->application.name) == 0)
+            newest = listed;
+    }
+    struct hive_task task = hive_task_of(newest);
+    if (newest)
+        cli_strays_warn(&apply->cli, &task);
+    cJSON_Delete(all);
+    cJSON_Delete(cli_swap_problem(problem));
+}
+
 static enum hive_exit take_down(struct apply *apply)
 {
     enum hive_exit result = begin_plan(apply);
@@ -736,6 +755,8 @@ static enum hive_exit take_down(struct apply *apply)
         }
         if (!result && step->task)
             report(apply, apply->application.entries[i].name, step);
+        else if (!result)
+            warn_of_earlier_strays(apply, apply->application.entries[i].name);
     }
     if (!result)
         result = drop_others(apply, STOP);

@@ -244,10 +244,14 @@ def test_a_stop_warns_if_an_instance_may_still_run_on_a_lost_drone(cluster, tmp_
     await_(lambda: json.loads(verb(cluster, "tasks", "db", "--json").stdout)["running"], "db runs")
     cluster.drones[0].pause()
     result = verb(cluster, *words.replace("FILE", str(file)).split())
+    later_down = verb(cluster, "down", str(file))
     still_runs = alive(mark)
     cluster.drones[0].resume()
-    assert still_runs and result.returncode == 0 and result.stderr.count(b"warning: db may still run on") == 1, result
+    for each in (result, later_down):
+        assert still_runs and each.returncode == 0 and each.stderr.count(b"warning: db may still run on") == 1, each
     await_(lambda: not alive(mark), "the drone stops it, as the warning says")
+    cluster.await_drones()
+    assert verb(cluster, "down", str(file)).stderr == b""
 
 
 @pytest.mark.slow
