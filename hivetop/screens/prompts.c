@@ -12,6 +12,10 @@ static unsigned type(const struct press *press)
     const struct purpose *purpose = press->state;
     if (press->code == KEYS_ESCAPE)
         return press_reply(press, EVENT_INFO, "%s", purpose->canceled);
+    /* A command runs only after it was on the screen. Otherwise, the line end of a paste that the terminal
+     * has not marked would run it. */
+    if (press->code == KEYS_EDITED && purpose->reaction == REACTION_SUBMIT)
+        press->ui->top->is_unseen = true;
     if (press->code != KEYS_ENTER)
         return REACTION_NONE;
     memcpy(press->ui->request.text, press->text, UI_INPUT_BYTES);

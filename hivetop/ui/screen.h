@@ -111,7 +111,7 @@ struct layer {
     /* The screen's private state. The layer owns it, and it starts zeroed. */
     void *state;
     struct layer *below, *above;
-    /* True if the screen has `answers` and has not been shown on the terminal yet. */
+    /* True if the screen has `answers` and the terminal has not shown yet what they would confirm. */
     bool is_unseen;
     /* The text field, and the number of bytes between its cursor and its end. */
     char text[UI_INPUT_BYTES];

@@ -128,6 +128,7 @@ def test_a_large_screen_has_the_end_of_the_selected_nodes_log(start_local, open_
     terminal.press("S")
     terminal.await_text("^run on a drone:")  # an earlier Enter would not count
     terminal.type("echo a new task")
+    terminal.await_text("echo a new task$")
     terminal.press("Enter")
     terminal.await_text(r"TASKS 1 done(.*\n)+.* \d+s +d1 +echo")
     terminal.resize(120, 40)
