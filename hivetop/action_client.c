@@ -308,7 +308,8 @@ void action_client_submit(struct action_client *client, const char *command)
     int replicas = leader ? example_replicas(client->model, leader) : 0;
     if (leader && is_example && replicas == 0) {
         ui_set_status(client->ui, client->model, EVENT_WARNING,
-                      "no drone takes programs now, so the example was not submitted");
+                      "the example was not submitted: it needs a drone that is registered, is not drained, "
+                      "and has --allow exec");
         return;
     }
     struct action_request *request = leader ? new_request(client) : NULL;

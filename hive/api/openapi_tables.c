@@ -377,6 +377,7 @@ const struct api_meaning api_meanings[] = {
     {"Decision.name", "The name of the program, or its id"},
     {"Decision.drone", "The name of the drone"},
     {"Decision.former", "The name of the drone on which the program ran before"},
+    {"partial", "Other instances of the service have yet to move from the former drone"},
     {"Decision.text", "What the entry does, in a few words"},
     {"starting_count", "How many of its tasks, the last ones in the list, are not ready yet"},
     {"last_decision", "The index of the last decision of GET /decisions, or 0"},

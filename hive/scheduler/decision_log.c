@@ -3,6 +3,7 @@
  * spare is up. A spare of a newer revision is an update, and no move. */
 #include "scheduler/decision_log.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "scheduler/command_texts.h"
@@ -13,7 +14,8 @@ struct runs {
     uint32_t attempt;
     /* How often the present attempt, and the earlier ones, were reported as running. */
     int present, earlier;
-    /* The drone of the last earlier run, or empty if the program has ended by itself since. */
+    /* The drone of the last earlier run, or empty if the program has ended by itself since. The run of a
+     * pending task's last attempt is an earlier one. */
     struct fsm_bytes former;
 };
 
@@ -32,9 +34,37 @@ static void count_run(const struct fsm_task_event *event, void *context)
 
 static struct runs runs_of(const struct fsm_task *task)
 {
-    struct runs runs = {.attempt = task->attempt};
+    struct runs runs = {.attempt = task->attempt + (task->state == FSM_TASK_PENDING)};
     fsm_task_each_event(task, count_run, &runs);
     return runs;
+}
+
+struct rest_search {
+    struct fsm_bytes former;
+    bool is_draining, is_found;
+};
+
+/* Looks for an instance that has to leave the former drone, or has left it and does not run yet. */
+static bool find_rest(const struct fsm_task *instance, void *context)
+{
+    struct rest_search *search = context;
+    if (instance->state == FSM_TASK_RUNNING)
+        search->is_found = (instance->is_unreachable || search->is_draining) &&
+                           fsm_bytes_compare(fsm_bytes_of(instance->drone), search->former) == 0;
+    else if (instance->attempt > 0)
+        search->is_found = fsm_bytes_compare(runs_of(instance).former, search->former) == 0;
+    return !search->is_found;
+}
+
+static bool has_rest(const struct fsm *fsm, uint64_t service, struct fsm_bytes former)
+{
+    char address[HIVE_ADDRESS_BYTES];
+    struct fsm_drone drone;
+    snprintf(address, sizeof address, "%.*s", (int)former.size, former.data);
+    struct rest_search search = {.former = former,
+                                 .is_draining = fsm_drone_get(fsm, address, &drone) && drone.is_draining};
+    fsm_task_each_instance(fsm, service, find_rest, &search);
+    return search.is_found;
 }
 
 /* Makes the decision a step of the move of `task` from the drone at `former`, if that is another drone. */
@@ -45,6 +75,7 @@ static void set_move(const struct fsm *fsm, const struct fsm_task *task, struct 
         return;
     decision->kind = kind;
     decision->task = task->number;
+    decision->is_partial = kind == DECISION_MOVED && task->service && has_rest(fsm, task->service, former);
     command_drone_name(fsm, fsm_bytes_of(task->drone), decision->drone);
     command_drone_name(fsm, former, decision->former);
 }

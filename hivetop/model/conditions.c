@@ -4,6 +4,9 @@
 #include <stdio.h>
 #include <sys/wait.h>
 
+#include "base/reason.h"
+#include "client/story.h"
+#include "model/format.h"
 #include "model/model_private.h"
 
 /* A longer time between two answers is a gap; a shorter one takes no room on the screen. */
@@ -121,9 +124,13 @@ static void report_up(struct model *model, const struct node *node, enum conditi
     int64_t process = hive_health_process(&node->health),
             pid = node->health.pid ? node->health.pid : node->process.pid;
     bool is_another = node->up_process != 0 && process != 0 && node->up_process != process;
-    char suffix[32] = "";
+    const struct hive_event *start =
+        story_last_before(&model->story, story_end(&model->story), HIVE_EVENT_RUN, node->name, 0);
+    char suffix[64] = "";
+    if (start && hive_reason_of(start) == HIVE_REASON_WIPED)
+        format_append(suffix, sizeof suffix, " after a wipe");
     if (pid > 0)
-        snprintf(suffix, sizeof suffix, " (pid %lld)", (long long)pid);
+        format_append(suffix, sizeof suffix, " (pid %lld)", (long long)pid);
     if (is_another || before == CONDITION_DOWN || before == CONDITION_STARTING)
         events_add(events, node->since_ms, EVENT_GOOD, is_another ? EVENT_OTHER : EVENT_BACK, node->name,
                    "%s %s%s", node->name, node->up_process != 0 ? "is up again" : "is up", suffix);

@@ -511,8 +511,9 @@ static void report_lost_drones(struct model *model, const struct node *leader, c
             snprintf(who, sizeof who, "%lld drones", drones);
     }
     if (drones > 0)
-        events_add(&model->events, before_ms, EVENT_BAD, EVENT_OTHER, NULL, "%s %s lost with %lld task%s",
-                   who, drones == 1 ? "was" : "were", tasks, tasks == 1 ? "" : "s");
+        events_add(&model->events, before_ms, EVENT_BAD, EVENT_OTHER, NULL,
+                   "%s %s lost with %lld task%s, which may still run", who, drones == 1 ? "was" : "were",
+                   tasks, tasks == 1 ? "" : "s");
 }
 
 /* Also from two answers of a leader. */

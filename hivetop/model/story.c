@@ -140,7 +140,7 @@ static void show_event(struct model *model, const struct hive_event *event, bool
     }
     if (has_caught_up_after_start(&model->story, event))
         kind = EVENT_OTHER;
-    if (event->kind == HIVE_EVENT_RUN && !is_missed && hive_reason_of(event) != HIVE_REASON_WIPED) {
+    if (event->kind == HIVE_EVENT_RUN && !is_missed) {
         level = EVENT_INFO;
         kind = EVENT_STEP;
     }

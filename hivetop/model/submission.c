@@ -9,9 +9,9 @@
 #include "hive/json.h"
 
 /* The example prints how long it has run. After a move, the count begins again in another process. */
-#define EXAMPLE_MARK "of the example has run for"
+#define EXAMPLE_MARK "has run for $s s"
 #define EXAMPLE_SCRIPT                                                                                       \
-    "s=0; while :; do echo \"$(date +%T) process $$ " EXAMPLE_MARK " $s s on $(uname -n)\"; "                \
+    "s=0; while :; do echo \"$(date +%T) process $$ " EXAMPLE_MARK " on $(uname -n)\"; "                     \
     "sleep 2; s=$((s + 2)); done"
 
 /* The characters that join several commands, so that the first word does not say what runs. */

@@ -93,6 +93,8 @@ static struct tip next_tip(const struct view *view)
          "Watch: the leader waits a few seconds for the drone, and then moves its program", true},
         {has_moved && example && !view->ui->has_seen_move, NULL,
          "press r to find the move in the Raft log of each queen; r returns", false},
+        {remedy == ACTION_RESTART && has_moved && troubled && count_examples(view, troubled) > 0, troubled,
+         "press R to restart the drone, which then stops its old copy of the program", false},
         {remedy == ACTION_RESTART && has_tried[ACTION_KILL], troubled,
          "press R to restart the node, and watch it return", false},
         {remedy == ACTION_HEAL && has_tried[ACTION_PARTITION] && has_leader_majority, NULL,

@@ -259,7 +259,8 @@ void decisions_describe(const struct decisions *decisions, const struct decision
         describe_assignment(&sentence, &line, story);
         break;
     case DECISION_MOVED:
-        hive_buffer_format(&sentence, "%s has moved from ", decision->name);
+        hive_buffer_format(&sentence, "%s has moved %sfrom ", decision->name,
+                           decision->is_partial ? "in part " : "");
         append_names(&sentence, &line.formers);
         hive_buffer_append_text(&sentence, " to ");
         append_names(&sentence, &line.drones);

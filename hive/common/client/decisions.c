@@ -37,6 +37,7 @@ const struct hive_json_field decision_fields[] = {
     {"name",      HIVE_JSON_TEXT,   DECISION(name)},
     {"drone",     HIVE_JSON_TEXT,   DECISION(drone)},
     {"former",    HIVE_JSON_TEXT,   DECISION(former)},
+    {"partial",   HIVE_JSON_FLAG,   DECISION(is_partial)},
     {"exit_code", HIVE_JSON_INT,    DECISION(exit_code)},
     {"signal",    HIVE_JSON_INT,    DECISION(signal)},
     {"text",      HIVE_JSON_TEXT,   DECISION(text)},

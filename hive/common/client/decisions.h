@@ -38,6 +38,8 @@ struct decision {
     uint64_t task, service;
     /* Labels for people. Each is empty if the kind has none. */
     char name[DECISION_NAME_BYTES], drone[DECISION_NAME_BYTES], former[DECISION_NAME_BYTES];
+    /* Of a move: other instances of the service have to leave `former`, and do not run elsewhere yet. */
+    bool is_partial;
     /* How a failed program has ended. Both are 0 if it could not be started. */
     int exit_code, signal;
     /* What the entry does, in a few words. */

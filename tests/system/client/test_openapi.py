@@ -28,7 +28,7 @@ UNSEEN |= {("Registered", "pass_digest"), ("Registered", "second_pass_digest")} 
 UNSEEN |= {("Mark", "only_compare"), ("Data", "used_at_ms")}  # only for an heir; only once the drone has measured the copy
 UNSEEN |= {("Released", "awaited_drone")}  # only after a restore
 UNSEEN |= {("DroneHealth", "hostname")}  # not on loopback
-UNSEEN |= {("Decision", "former"), ("Decision", "exit_code"), ("Decision", "signal")}  # see test_hivetop_moves.py
+UNSEEN |= {("Decision", name) for name in ("former", "partial", "exit_code", "signal")}  # see test_hivetop_moves.py
 UNSEEN |= {("Allowed", "unreached")}  # it depends on the time of a probe
 
 # Headers of HTTP itself, and those that only Hive's own programs need. The others are described.

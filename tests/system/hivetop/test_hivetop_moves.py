@@ -27,7 +27,7 @@ CLOCKS_S = 0.1  # a line's time has passed through several clocks, and its durat
 NAMES = r"(d\d(?:(?:, | and )d\d)*)"
 STARTED = re.compile(rf"nap has started on {NAMES}$")
 DECIDED = re.compile(rf"(?:leader (q\d)|the leader of term \d+) decided: nap goes to {NAMES} \(log entr(?:y|ies) (\d+).*")
-MOVED = re.compile(rf"nap has moved from {NAMES} to {NAMES}(?:, ([\d.]+) s after (d\d) (.*))?$")
+MOVED = re.compile(rf"nap has moved (?:in part )?from {NAMES} to {NAMES}(?:, ([\d.]+) s after (d\d) (.*))?$")
 FATES = {"kill": "was killed", "pause": "was paused", "partition": "was cut off", "stop": "was stopped", "drain": "began to drain"}
 
 
@@ -206,7 +206,7 @@ def judge_all_lines(world):
 def await_move(world, fault):
     def has_moved():
         return any(moment > fault.earliest and (found := MOVED.match(text)) and fault.drone in names(found[1])
-                   for moment, text in world.lines())  # fmt: skip
+                   for moment, text in world.lines() if "in part" not in text)  # fmt: skip
 
     await_(has_moved, f"a line says that nap has left {fault.drone}")
 
@@ -264,7 +264,7 @@ def test_a_move_is_two_lines_in_hivetop_the_launcher_and_a_recording(open_world)
     world.hive("submit", "--wait", "sleep 60")
     fault = world.inject("kill", "d1")
     await_(lambda: world.alive()["d2"] + world.alive()["d3"] == 6, "both instances have moved")
-    await_(lambda: any("from d1 to d2 and d3" in text for _, text in world.lines()), "one line has both")
+    await_(lambda: any("moved from d1 to d2 and d3" in text for _, text in world.lines()), "one line has both")
     world.await_true_picture(silent="d1")
 
     def shapes(texts):
@@ -313,10 +313,28 @@ def test_the_key_s_runs_what_is_typed_and_a_text_task_says_that_it_was_not_run(s
     terminal.await_text(r"failed .* sh: sh -c")
 
 
-def test_a_wipe_is_named(start_local):
+def test_the_line_end_of_a_paste_runs_nothing(start_local, open_terminal):
+    """Without its option -p, tmux pastes like a terminal that does not mark pasted text."""
+    cluster = start_local(queens=1, drones=1)
+    terminal = open_terminal(cluster.environment)
+    terminal.start()
+    terminal.await_queens(1)
+    terminal.press("S")
+    terminal.await_text("^run on a drone:")
+    terminal.tmux("set-buffer", "echo pasted\n")
+    terminal.tmux("paste-buffer")
+    assert terminal.await_text("too many keys|submitt")[0] == "too many keys"
+    terminal.await_text("^run on a drone: echo pasted$")
+
+
+def test_a_wipe_is_named(start_local, open_terminal):
     cluster = start_local(queens=3, drones=0)
+    terminal = open_terminal(cluster.environment, rows=40)
+    terminal.start()
+    terminal.await_queens(3)
     cluster.launcher("wipe", "q3")
     sentence = "q3 was wiped, and started without its data"
     assert sentence in subprocess.check_output([os.path.join(os.path.dirname(HIVETOP), "launcher"), "events"],
                                                env=cluster.environment, text=True)  # fmt: skip
     assert sentence in run_hivetop("--once", environment=cluster.environment).stdout.decode()
+    terminal.await_text("q3 is up again after a wipe")

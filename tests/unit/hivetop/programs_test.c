@@ -152,7 +152,7 @@ TEST(only_the_example_itself_leaves_the_tips_on)
     struct tasks tasks = {.model = &scene->model};
     fixture_answer_drone(&scene->model, 3, 0, 0, 0);
     scene->ui.unfinished = &tasks;
-    list_task(&tasks, EXAMPLE_NAME, "echo process 7 of the example has run for 2 s");
+    list_task(&tasks, EXAMPLE_NAME, "echo process $$ has run for $s s");
     assert_shows(scene, "Try it");
     list_task(&tasks, EXAMPLE_NAME, "sleep 600");
     assert_null(strstr(screen_text(scene, 80, 24, false), "Try it"));

@@ -210,6 +210,20 @@ TEST(a_move_blames_only_a_fault_that_lasted_until_the_drone_was_lost)
     }
 }
 
+TEST(a_service_has_moved_in_part_until_its_last_instance_runs_elsewhere)
+{
+    uint64_t service = create("nap", 2), first = run_on(step(service, FSM_STEP_START, 0), "d1");
+    uint64_t second = run_on(step(service, FSM_STEP_START, 0), "d1");
+    step(service, FSM_STEP_COMPLETE, 0);
+    lose("d1", first);
+    run_on(first, "d2");
+    assert_non_null(strstr(lines_after(0), "nap has moved in part from d1 to d2, "));
+    decide((struct fsm_command){.type = FSM_TASK_GIVE_UP, .task = second, .attempt = 1});
+    run_on(second, "d3");
+    assert_non_null(strstr(lines_after(0), "nap has moved from d1 to d2 and d3, "));
+    assert_null(strstr(lines_after(0), "in part"));
+}
+
 TEST(a_return_to_the_same_drone_is_no_move)
 {
     uint64_t since, instance = settled_instance(&since);
