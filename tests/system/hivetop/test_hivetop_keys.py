@@ -333,7 +333,7 @@ def test_the_mouse_selects_sorts_and_scrolls(start_local, open_terminal):
 
     terminal.point(3, line_of("q3"))
     await_(lambda: terminal.selected() == "q3", "q3 is selected")
-    row, line = next((row, line) for row, line in enumerate(terminal.lines()) if "idle: d1" in line)
+    row, line = next((row, line) for row, line in enumerate(terminal.lines()) if "programs: d1" in line)
     terminal.point(line.index("d1"), row)
     await_(lambda: terminal.selected() == "d1", "a click into the line of idle drones selects one")
     terminal.point(3, line_of("d1"), button=65)
