@@ -218,9 +218,10 @@ void ending_restart_in_election(struct trial *trial)
 
 /* ---- logs ---- */
 
-/* The witness does not know yet that the new leader's put is committed. If the old leader answers its rejection
- * with another append, in the term that it has just taken from the witness, it replaces that put by its own. No
- * other peer of the next majority has the put. These two have just taken snapshots, so their repairs must stop right after a snapshot. */
+/* The witness does not know yet that the new leader's put is committed. If the old leader answers the
+ * witness's rejection with another append, in the term that it has just adopted, it replaces that put by its
+ * own. The two other peers of the next majority lack the put. They have just taken snapshots, so the repair
+ * of their logs must begin right after a snapshot. */
 void ending_append_after_reply(struct trial *trial)
 {
     int old = trial->leader;

@@ -19,8 +19,8 @@ void ending_term_of_reply(struct trial *trial);
 /* Restarts a candidate and the voters that have refused it, which must all keep their new term. It needs four
  * peers. */
 void ending_restart_in_election(struct trial *trial);
-/* Deposes a leader that has an uncommitted entry by a reply, after which it must send no append. Then has logs repaired that begin with a snapshot. It needs five
- * peers. */
+/* Deposes a leader that has an uncommitted entry by a reply, after which it must send no append. Then
+ * requires the repair of logs that begin with a snapshot. It needs five peers. */
 void ending_append_after_reply(struct trial *trial);
 /* Has an entry overwritten by one of an earlier term, as in part (e) of figure 8. It needs five peers. */
 void ending_conflict_of_later_term(struct trial *trial);

@@ -49,8 +49,8 @@ void script_stale_follower(struct trial *trial)
     trial_kill(trial, ONLY(old));
 }
 
-/* Lets a longer log of an earlier term ask two shorter, newer ones for votes. Then these three have to elect a
- * leader, which needs the vote of the longer log for a shorter one. */
+/* Lets a longer log of an earlier term ask two shorter, newer ones for votes. Then these three have to elect
+ * a leader, which needs the vote of the longer log for a shorter one. */
 void script_longer_log(struct trial *trial)
 {
     int old = move_settle(trial, ALL);

@@ -249,9 +249,10 @@ static void visit(struct repair *repair, uint8_t *visits, uint64_t place)
     }
 }
 
-/* Returns true if an append begins at a later index than its leader's first one to that follower, although the
- * follower rejects them. A repair goes back until an append is accepted, so only the requests of the current
- * wait can have moved this one forward. Their indexes look old if the leader lacks committed entries. */
+/* Returns true if an append begins at a later index than its leader's first one to that follower, although
+ * the follower rejects them. A repair goes back until an append is accepted, so only the requests of the
+ * current wait can have moved this append forward. Their indexes look old if the leader lacks committed
+ * entries. */
 static bool only_follows_requests(struct repair *repair, const struct transit *append)
 {
     int from = append->from, to = append->to;
