@@ -43,6 +43,8 @@ const struct minor_clause minor_clauses[] = {
                            "timer that a refused request resets", &rule_of_elections},
     [MINOR_NO_TIMEOUT] = {"The paper requires that a candidate resets its election timer",
                           "candidate that does not wait for its timeout", &rule_of_elections},
+    [MINOR_LAST_ENTRY] = {"The paper requires that an entry is committed and applied once a majority has it",
+                          "command that waits for the next one", &rule_of_commits},
 };
 
 void contract_warn(struct trial *trial, enum minor_breach kind, unsigned replicas, char *text)

@@ -15,6 +15,7 @@ enum minor_breach {
     MINOR_OLD_LEADER,
     MINOR_RESET_TIMER,
     MINOR_NO_TIMEOUT,
+    MINOR_LAST_ENTRY,
     MINOR_BREACHES
 };
 

@@ -218,6 +218,20 @@ void ending_restart_in_election(struct trial *trial)
 
 /* ---- logs ---- */
 
+/* Clients go on sending while they wait, which hides a commit index that is always one entry behind. A new
+ * leader need not commit an entry of an earlier term, so an election excuses the peers. */
+void ending_lone_command(struct trial *trial)
+{
+    int leader = trial->leader;
+    uint64_t term = term_of(trial, leader);
+    int64_t began_ms = trial->turned_ms;
+    uint64_t put = clients_send(trial, PUT, 0, leader, trial_timer_ms(trial));
+    if (!trial->requests[put].has_reply && trial_highest_term(trial, ALL) == term)
+        contract_warn(trial, MINOR_LAST_ENTRY, ONLY(leader),
+                      hive_format("the last command was not applied in %.1f s without a fault",
+                                  (double)(trial->turned_ms - began_ms) / 1000));
+}
+
 /* The witness does not know yet that the new leader's put is committed. If the old leader answers the
  * witness's rejection with another append, in the term that it has just adopted, it replaces that put by its
  * own. The two other peers of the next majority lack the put. They have just taken snapshots, so the repair

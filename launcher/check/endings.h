@@ -7,6 +7,8 @@
 
 #include "check/trial.h"
 
+/* Requires that a command is applied although no other one follows. */
+void ending_lone_command(struct trial *trial);
 /* Requires that a candidate waits for a timeout between its elections. It needs three peers. */
 void ending_candidate_timer(struct trial *trial);
 /* Lets a candidate that lacks one entry ask voters whose logs a snapshot has emptied. Requires that they

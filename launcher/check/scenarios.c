@@ -6,7 +6,8 @@
 #include "check/scripts.h"
 
 const struct scenario scenarios[] = {
-    {"no-faults", "clients use all replicas", script_no_faults, .rule = &rule_of_reads},
+    {"no-faults", "clients use all replicas", script_no_faults, .rule = &rule_of_reads,
+     .ending = ending_lone_command},
     {"answers", "a missing key, and the form of replies", script_answers, .rule = &rule_of_outcomes,
      .judges_types = true, .lab = LAB_SKIPS},
     {"cas", "several cas expect the same value", script_cas, .rule = &rule_of_cas, .needs_cas = true,

@@ -48,6 +48,7 @@ STALLS = {
 }
 # These bugs pass, with a warning.
 MINOR_BUGS = {
+    "no-faults": ("commit-lags", "the last command was not applied"),
     "leader-killed": ("hasty-candidate", "elections in the time of one election timeout"),
     "stale-follower": ("refusal-resets", "while vote requests for an old log kept arriving"),
     "two-candidates": ("ignore-reply-term", "still reported a leader"),

@@ -441,7 +441,7 @@ func (rf *Raft) confirm(peer, index int) {
 	for index := rf.last(); index > rf.commit; index-- {
 		copies := 1
 		for _, last := range confirmed {
-			if last >= index {
+			if last >= index && !(has["commit-lags"] && last == index) {
 				copies++
 			}
 		}

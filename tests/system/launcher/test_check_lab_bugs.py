@@ -101,7 +101,8 @@ def test_a_minor_breach_is_a_warning_that_names_it(state, package):
             if not (names := [name for name in names if not re.search(f"in {name}, [^']*{MINOR_BUGS[name][1]}", str(report["warnings"]))]):
                 break
         assert not names, report
-    assert suspected == {"any majority makes progress", "leaders of earlier terms are rejected", "term and vote are stored"}
+    assert suspected == {"any majority makes progress", "commit on a majority", "leaders of earlier terms are rejected",
+                         "term and vote are stored"}
 
 
 def test_a_minor_breach_fails_a_strict_check(state, package):
