@@ -255,6 +255,12 @@ void script_restarted_voters(struct trial *trial)
                              .is_single = !trial->traffic.has_pre_votes};
     struct campaign second = {other, voters, GOAL_COMMIT, .is_single = true};
     bool is_in_time = true;
+    /* If the second candidate were paused before it has the last put, the voters would refuse its log. Its
+     * first reply may be to an earlier append, so this waits for two. */
+    for (int i = 0; i < 2; i++) {
+        traffic_mark(trial);
+        campaign_await_replies(trial, ONLY(other), old, SETTLE_MS);
+    }
     trial_pause(trial, ONLY(other));
     if (trial->settings->attempt % 2) { /* some voters ignore candidates as long as they know a leader */
         trial_set_links(trial, ALL, 0);
