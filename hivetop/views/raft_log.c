@@ -47,13 +47,6 @@ static uint64_t written_value(const struct hive_story *story, uint64_t index, ui
     return value;
 }
 
-/* Returns the decision in the entry with this index and term, or NULL if there is none. */
-static const struct decision *decision_at(const struct model *model, uint64_t index, uint64_t term)
-{
-    const struct decision *decision = decisions_find(&model->decisions, index);
-    return decision && decision->term == term ? decision : NULL;
-}
-
 /* Chooses the indexes of `grid->count` columns, and returns where the last one ends. A column with a write
  * of the user is wider. */
 static int place_columns(const struct view *view, uint64_t focus, struct grid *grid)
@@ -124,8 +117,8 @@ static void draw_entry(const struct view *view, const struct grid *grid, int at,
     if (value)
         format_append(text, sizeof text, " x=%" PRIu64, value);
     format_append(text, sizeof text, "%s", is_committed ? "" : "?");
-    bool has_name = term && (value || decision_at(view->model, grid->indexes[at], term));
-    cells_put(cells, column, row.row, width, has_name ? STYLE_HEADING : STYLE_DIM, term ? text : unknown);
+    cells_put(cells, column, row.row, width, term && value ? STYLE_HEADING : STYLE_DIM,
+              term ? text : unknown);
     if (term && !is_agreed(view, grid->indexes[at], term))
         cells_paint(cells, column, row.row, width, view_term_style(term));
 }
