@@ -142,7 +142,11 @@ void script_two_candidates(struct trial *trial)
     uint64_t term = term_of(trial, one);
     int64_t broadcasts = senders[one].broadcasts;
     traffic_mark(trial);
-    move_deliver_late(trial, ONLY(one), voters, "a vote request");
+    /* A lab's handlers run in any order, so the voter that gets both requests answers the first one first. */
+    unsigned early = trial->settings->is_lab ? ONLY(FIRST_OF(voters)) : 0;
+    move_deliver_late(trial, ONLY(one), early, "a vote request");
+    campaign_await_replies(trial, early, one, SETTLE_MS);
+    move_deliver_late(trial, ONLY(one), voters & ~early, "a vote request");
     move_deliver_late(trial, ONLY(other), ONLY(old) | ONLY(FIRST_OF(voters)), "a vote request");
     campaign_await_replies(trial, voters, one, CHANCE_MS);
     is_same_term &= term_of(trial, one) == term && term_of(trial, other) == term;
