@@ -158,7 +158,7 @@ static void choose_lanes(struct search *search, const struct hive_event *request
     const struct hive_event *moment = search->appended ? search->appended : request;
     members_source_init(&source, search->story, &write->lanes);
     write->members = members_find(&source, moment, &write->lanes);
-    bool is_open = write->index != 0;
+    bool is_open = search->appended && write->index;
     for (const struct hive_event *event = request; event < story_end(search->story); event++) {
         const char *name = participant_of(search, event, is_open);
         if (name && name[0])
@@ -332,6 +332,18 @@ static void take_event_without_lane(struct search *search, const struct hive_eve
         search->other_holders--;
 }
 
+/* Returns true if this event of the author shows that it no longer leads the entry's term. The author's own
+ * events about the entry may be lost, and its copies may arrive later, so the terms decide. A queen that was
+ * wiped starts without a term. */
+static bool shows_end_of_term(const struct search *search, const struct hive_event *event)
+{
+    if (event->kind == HIVE_EVENT_PRE_VOTE || event->kind == HIVE_EVENT_CANDIDATE)
+        return event->term > search->write->term;
+    if (event->kind == HIVE_EVENT_FOLLOWER || event->kind == HIVE_EVENT_STARTED)
+        return event->term >= search->write->term || search->holders;
+    return false;
+}
+
 static void take_event(struct search *search, const struct hive_event *event)
 {
     struct write_diagram *write = search->write;
@@ -351,9 +363,7 @@ static void take_event(struct search *search, const struct hive_event *event)
         take_repair_event(search, event, node, peer);
     } else if (event->kind == HIVE_EVENT_DROPPED) {
         take_drop(search, event, node);
-    } else if (event->kind == HIVE_EVENT_FOLLOWER || event->kind == HIVE_EVENT_STARTED) {
-        if (node != search->author || !search->holders || search->is_term_over)
-            return;
+    } else if (node == search->author && !search->is_term_over && shows_end_of_term(search, event)) {
         search->is_term_over = true;
         if (is_open && event->kind == HIVE_EVENT_FOLLOWER)
             add_step(write, WRITE_STEP_DOWN, event, node, 0, 0);

@@ -328,6 +328,27 @@ TEST(the_time_of_a_commit_is_not_that_of_a_second_one)
     write_finish(&write);
 }
 
+/* The leader's own events were lost with its process, and its copies arrive only after its next start. */
+TEST(a_leader_that_was_started_again_does_not_step_down_when_it_loses_a_pre_vote)
+{
+    for (int has_start = 0; has_start < 2; has_start++) {
+        struct write_diagram write = {0};
+        begin();
+        ADD(0, 1, WRITE_SENT, 0, .from = 1);
+        ADD(40, 1, DIED, 0, .term = 0);
+        ADD(70, 1, RUN, 0, .term = 0);
+        if (has_start) /* a full trace drops its oldest events */
+            ADD(70, 1, STARTED, 0, .term = 1);
+        ADD(200, 2, APPENDED, 1, ENTRY, .from = 1, .voters = 3);
+        ADD(220, 1, PRE_VOTE, 0, .term = 2, .voters = 3);
+        ADD(240, 1, FOLLOWER, 0, .term = 1);
+        draw(&write, 3, 20);
+        assert_int_equal(write.index, 7);
+        assert_null(write_step(&write, WRITE_STEP_DOWN));
+        write_finish(&write);
+    }
+}
+
 /* A full story has dropped the event of the pause. */
 TEST(a_queen_was_paused_until_it_is_resumed)
 {
