@@ -239,7 +239,8 @@ static bool is_led_elsewhere(const struct model *model, const struct summary *su
 {
     const struct node *leader = summary->leader;
     const struct hive_peer_health *peer = summary_peer(summary, node->address);
-    if (!peer || !peer->last_ack_ms || !node->failing_ms || node_has_ended(node) || node->is_stopped)
+    if (!leader || !peer || !peer->last_ack_ms || !node->failing_ms || node_has_ended(node) ||
+        node->is_stopped)
         return false;
     int64_t age_ms = model_age_ms(model, leader, peer->last_ack_ms) + leader->round_trip_us / 1000;
     return model->now_ms - age_ms > node->failing_ms + SETTLE_MS && peer->match >= due_index(model, leader);
@@ -369,7 +370,7 @@ static bool is_working_voter(const struct model *model, const struct summary *su
 {
     if (!node || node->role != HIVE_ROLE_QUEEN || !has_vote(summary, node))
         return false;
-    return is_up(node) || (summary->leader && is_led_elsewhere(model, summary, node));
+    return is_up(node) || is_led_elsewhere(model, summary, node);
 }
 
 /* Returns true if a link between two working voters has a fault that the count of voters does not cover. The
@@ -559,12 +560,14 @@ bool quorum_is_cut(const struct node *one, const struct node *other)
     return has_cut(one, other) || has_cut(other, one);
 }
 
-/* Answers, has a vote, and helps to commit. */
-static bool counts(const struct summary *summary, const struct node *node)
+/* Answers hivetop or the leader, has a vote, and helps to commit. */
+static bool counts(const struct model *model, const struct summary *summary, const struct node *node)
 {
-    return node->role == HIVE_ROLE_QUEEN && node->condition == CONDITION_UP &&
-           node->health.raft_state != HIVE_RAFT_LEARNER && summary_is_voter(summary, node) &&
-           !refuses_entries(node);
+    if (node->role != HIVE_ROLE_QUEEN || !summary_is_voter(summary, node))
+        return false;
+    if (node->condition != CONDITION_UP)
+        return is_led_elsewhere(model, summary, node);
+    return node->health.raft_state != HIVE_RAFT_LEARNER && !refuses_entries(node);
 }
 
 static bool is_down_after(const struct action *action, const struct node *node)
@@ -589,12 +592,12 @@ static bool has_quorum(const struct model *model, const struct summary *summary,
 {
     for (size_t i = 0; i < model->queen_count; i++) {
         const struct node *leader = model->nodes[i];
-        if (!counts(summary, leader) || is_down_after(action, leader))
+        if (!counts(model, summary, leader) || is_down_after(action, leader))
             continue;
         int reached = 1;
         for (size_t j = 0; j < model->queen_count; j++) {
             const struct node *other = model->nodes[j];
-            reached += j != i && counts(summary, other) && !is_down_after(action, other) &&
+            reached += j != i && counts(model, summary, other) && !is_down_after(action, other) &&
                        !is_cut_after(action, leader, other);
         }
         if (reached >= summary->needed)
@@ -606,6 +609,14 @@ static bool has_quorum(const struct model *model, const struct summary *summary,
 bool quorum_exists(const struct model *model, const struct summary *summary)
 {
     return has_quorum(model, summary, NULL);
+}
+
+int quorum_count_left(const struct model *model, const struct summary *summary, const struct action *action)
+{
+    int left = 0;
+    for (size_t i = 0; i < model->queen_count; i++)
+        left += counts(model, summary, model->nodes[i]) && !is_down_after(action, model->nodes[i]);
+    return left;
 }
 
 bool quorum_is_lost_by(const struct model *model, const struct action *action)

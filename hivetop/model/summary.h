@@ -62,7 +62,8 @@ void summary_count(const struct summary *summary, char *text, size_t bytes);
 /* The queen has answered when it could know the leader, and has another one, or looks for one. */
 bool summary_is_elsewhere(const struct model *model, const struct node *leader, const struct node *node);
 
-/* The drone answers the leader, but not us. That is no fault: clients need drones only for output and data. */
+/* The drone answers the leader, but not us. That is no fault: clients need drones only for output and
+ * data. */
 bool summary_is_up_elsewhere(const struct model *model, const struct summary *summary,
                              const struct node *node);
 
@@ -103,6 +104,9 @@ bool summary_is_voter(const struct summary *summary, const struct node *node);
 
 /* A voter reaches a majority, itself included. */
 bool quorum_exists(const struct model *model, const struct summary *summary);
+
+/* Returns the number of voters that will still work after the action, even if their links are cut. */
+int quorum_count_left(const struct model *model, const struct summary *summary, const struct action *action);
 
 /* A queen reaches a majority now, and none would after the action. */
 bool quorum_is_lost_by(const struct model *model, const struct action *action);

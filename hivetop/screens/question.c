@@ -140,16 +140,19 @@ static unsigned mouse(const struct press *press, enum tag_kind tag)
 
 /* ---- drawing ---- */
 
-/* Returns the number of voters that will still be up after the requested action. */
-static int count_left(const struct view *view)
+/* Writes why the requested action costs the majority: too few voters will run, or their links are cut. */
+static void warn_of_lost_majority(const struct view *view, char *text, size_t bytes)
 {
-    int left = view->summary.queens_up;
-    for (size_t i = 0; i < view->model->queen_count && left > 0; i++) {
-        const struct node *node = view->model->nodes[i];
-        bool is_voter = node->condition == CONDITION_UP && summary_is_voter(&view->summary, node);
-        left -= is_voter && action_names_node(&view->ui->request.action, node->name);
-    }
-    return left;
+    const struct action *action = &view->ui->request.action;
+    const struct summary *summary = &view->summary;
+    const char *when = action->kind == ACTION_RESTART ? "until it is back" : "will be left";
+    const char *member = model_system(view->model)->member;
+    int left = quorum_count_left(view->model, summary, action);
+    if (left < summary->needed)
+        snprintf(text, bytes, "No majority %s: only %d of %d %ss", when, left, summary->queens, member);
+    else
+        snprintf(text, bytes, "No majority %s: no %s reaches %d of %d", when, member, summary->needed,
+                 summary->queens);
 }
 
 /* Writes a warning about the requested action to `text`, such as the loss of the majority or of the leader.
@@ -161,18 +164,16 @@ static void warn(const struct view *view, char *text, size_t bytes)
     bool is_isolation = action->kind == ACTION_PARTITION && !strchr(action->node, ',');
     bool unseats = is_isolation || (action_is_on_process(action) && action->kind != ACTION_RESUME);
     const struct node *node = model_node_named(view->model, action->node);
+    bool unseats_leader = unseats && summary->leader && action_names_node(action, summary->leader->name);
+    const char *leader = unseats_leader && action->is_on_several ? summary->leader->name : "It";
     text[0] = '\0';
-    if (quorum_is_lost_by(view->model, action) && !action_is_on_process(action))
-        snprintf(text, bytes, "No majority will be left: no %s reaches %d of %d",
-                 model_system(view->model)->member, summary->needed, summary->queens);
-    else if (quorum_is_lost_by(view->model, action))
-        snprintf(text, bytes, "No majority %s: only %d of %d %ss",
-                 action->kind == ACTION_RESTART ? "until it is back" : "will be left", count_left(view),
-                 summary->queens, model_system(view->model)->member);
-    else if (summary->leader && action_names_node(action, summary->leader->name) && unseats &&
-             summary->spare > 0)
-        snprintf(text, bytes, "%.60s is the leader: the others will elect a new one",
-                 action->is_on_several ? summary->leader->name : "It");
+    if (quorum_is_lost_by(view->model, action))
+        warn_of_lost_majority(view, text, bytes);
+    else if (unseats_leader && summary->spare > 0)
+        snprintf(text, bytes, "%.60s is the leader: the others will elect a new one", leader);
+    else if (unseats_leader && summary->queens_up > summary->needed) /* only faults leave no queen spare */
+        snprintf(text, bytes, "%.60s is the leader, and links between %ss have faults", leader,
+                 model_system(view->model)->member);
     else if (summary->leader && is_isolation && node && node->condition == CONDITION_DOWN)
         snprintf(text, bytes, "It is down; the leader is %.60s", summary->leader->name);
 }

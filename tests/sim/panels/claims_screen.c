@@ -166,6 +166,11 @@ static bool is_replaceable_leader(const struct claim *claim)
     return claim->queen == find_leader() && would_elect_another(claim);
 }
 
+static bool is_leader_with_cut_links(const struct claim *claim)
+{
+    return claim->queen == find_leader() && has_cut_link(claim);
+}
+
 static const struct claim_rule screen_rules[] = {
     {"queens %/%*", is_count_of_queens},
     {"leader @, term %*", is_leader},
@@ -185,6 +190,7 @@ static const struct claim_rule question_rules[] = {
     {"No majority will be left: only % of % queens*", leaves_too_few},
     {"No majority will be left: no queen reaches % of %*", leaves_no_majority},
     {"It is the leader: the others will elect a new one*", is_replaceable_leader},
+    {"It is the leader, and links between queens have faults*", is_leader_with_cut_links},
     {0},
 };
 

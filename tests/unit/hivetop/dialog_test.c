@@ -333,6 +333,47 @@ TEST(cutting_the_last_link_to_a_majority_needs_the_name)
     assert_int_equal(press(scene, "q1\r"), REACTION_ACT);
 }
 
+TEST(a_question_blames_cut_links_if_enough_queens_will_still_run)
+{
+    fixture_fail(&scene->model, "q5", -ECONNREFUSED);
+    cut(scene, "q2", "q3");
+    cut(scene, "q2", "q4");
+    press(scene, "K");
+    assert_shows(scene, "No majority will be left: no queen reaches 3 of 5");
+    press(scene, "\033R");
+    assert_shows(scene, "No majority until it is back: no queen reaches 3 of 5");
+}
+
+TEST(a_question_counts_a_running_queen_that_is_cut_off_from_the_leader)
+{
+    fixture_fail(&scene->model, "q5", -ECONNREFUSED);
+    cut(scene, "q1", "q4");
+    cut(scene, "q2", "q4");
+    cut(scene, "q3", "q4");
+    press(scene, "jK"); /* q1, q3 and q4 will run */
+    assert_shows(scene, "No majority will be left: no queen reaches 3 of 5");
+}
+
+TEST(a_question_names_the_leader_but_promises_no_election_over_links_with_faults)
+{
+    cut(scene, "q2", "q3");
+    press(scene, "K");
+    assert_false(needs_name(scene));
+    assert_shows(scene, "It is the leader, and links between queens have faults");
+}
+
+TEST(a_question_counts_queens_that_only_the_leader_reaches)
+{
+    struct model *model = calm_model(scene, 5, 3);
+    fixture_fail(model, "q4", -ETIMEDOUT);
+    fixture_fail(model, "q5", -ETIMEDOUT);
+    fixture_node(model, "q4")->failing_ms = fixture_node(model, "q5")->failing_ms = model->now_ms - 10000;
+    press(scene, "K");
+    assert_shows(scene, "queens 5/5");
+    assert_false(needs_name(scene));
+    assert_shows(scene, "It is the leader: the others will elect a new one");
+}
+
 TEST(the_leadership_is_transferred_to_the_selected_queen)
 {
     for (size_t i = 0; i < scene->model.queen_count; i++)
