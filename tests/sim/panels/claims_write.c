@@ -261,9 +261,19 @@ static bool is_rejected(const struct claim *claim)
     return has_rejected && was_sent;
 }
 
+/* A follower's reply can commit a change, after which the leader removes that follower in the same moment.
+ * The truth then has no state with the match index, but it has the reply. */
 static bool has_caught_up(const struct claim *claim)
 {
     int follower = claim_queen(claim->names[0]);
+    EACH_MESSAGE(message, follower, leader_of(claim)) {
+        const struct raft_append_entries_reply *reply = &message->content.append_entries_reply;
+        if (message->time_us == claim->time_us && message->has_arrived &&
+            message->content.type == RAFT_APPEND_ENTRIES_REPLY &&
+            message->content.term == truth_at(leader_of(claim), claim->time_us - 1)->term && reply->success &&
+            reply->match_index == claim->numbers[0])
+            return true;
+    }
     for (const struct truth_state *state = truth_at(leader_of(claim), claim->time_us); state->is_up; state--)
         if (state->match[follower] >= claim->numbers[0])
             return true;
