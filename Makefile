@@ -320,7 +320,8 @@ $(BUILD)/bench/%: $(OBJ)/tests/bench/%.o $(COREHIVE) $(COMMON)
 # libFuzzer has their main function. Other builds only link them, so that they stay in step with the code.
 $(BUILD)/fuzzers/%: LINKER = $(if $(filter fuzz,$(VARIANT)),-fsanitize=fuzzer,-Xlinker --defsym=main=LLVMFuzzerTestOneInput)
 $(BUILD)/fuzzers/%: $(OBJ)/tests/fuzz/%.o $(OBJ)/launcher/hosts/host_names.o $(OBJ)/launcher/replicas/protocol.o \
-		$(OBJ)/launcher/replicas/hints.o $(OBJ)/launcher/check/values.o $(TOPLIB) $(COREHIVE) $(SYSTEMS) $(COMMON)
+		$(OBJ)/launcher/replicas/hints.o $(OBJ)/launcher/check/values.o $(OBJ)/launcher/check/crashes.o \
+		$(TOPLIB) $(COREHIVE) $(SYSTEMS) $(COMMON)
 	@mkdir -p $(@D)
 	$(call show,LD,$@)$(LINK) -o $@ $^ $(LIBS)
 

@@ -105,6 +105,12 @@ SEEDS = {
         }
     ],
     "http2": [conversation(7), conversation(1000)],
+    "launcher_crash": [
+        "panic: a\n\ngoroutine 7 [running]:\nraft.assert(...)\n\t/a/util.go:9\nraft.(*Raft).tick(0xc0)\n\t/a/raft.go:4 +0x2c\n",
+        'Traceback (most recent call last):\n  File "/a/raft.py", line 4, in load\n  File "/a/raft.py", line 9, in check\nKeyError: 1\n',
+        "thread 'main' panicked at src/log.rs:12:5:\nindex out of bounds\n",
+        "Exception in thread main\n\tat raft.Util.check(Util.java:4)\n\tat termAt (/a/raft.js:20:17)\n",
+    ],
     "project": [PROJECT.index, entry("d", "a") + entry("f", "a/b") + entry("l", "c", content=b"a"), "/a/**/*.c\n!b/\n"],
     "recording": [(TESTS / "recordings/hivetop-1.0.jsonl").read_bytes()],
     "state_commands": logs(),
