@@ -112,7 +112,16 @@ SEEDS = {
         "Exception in thread main\n\tat raft.Util.check(Util.java:4)\n\tat termAt (/a/raft.js:20:17)\n",
     ],
     "project": [PROJECT.index, entry("d", "a") + entry("f", "a/b") + entry("l", "c", content=b"a"), "/a/**/*.c\n!b/\n"],
-    "recording": [(TESTS / "recordings/hivetop-1.0.jsonl").read_bytes()],
+    "recording": [
+        (TESTS / "recordings/hivetop-1.0.jsonl").read_bytes(),
+        '{"type":"header","format":"hive-trace","version":1}\n'
+        '{"type":"task_names","time_ms":1,"tasks":[{"task":8,"name":"nap"}]}\n'
+        '{"type":"decisions","time_ms":2,"node":"a:1","decisions":['
+        '{"index":5,"term":1,"time_us":1,"event":"drone-lost","drone":"d1"},'
+        '{"index":6,"term":1,"time_us":2,"event":"program-reassigned","task_number":8,"drone":"d2","former":"d1"},'
+        '{"index":7,"term":1,"time_us":3,"event":"program-moved","task_number":8,"drone":"d2","former":"d1"},'
+        '{"index":8,"term":1,"time_us":4,"event":"program-failed","task_number":8,"drone":"d2","signal":9}]}\n',
+    ],
     "state_commands": logs(),
     "state_dump": [dump()],
     "tar_label": [(bytes(156) + b"g" + bytes(100) + b"ustar hive-data 1 0123456789abcdef 5 1\n").ljust(1024, b"\0")],
