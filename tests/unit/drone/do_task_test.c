@@ -165,7 +165,7 @@ TEST_WITH(set_up_drone, a_repeated_request_prints_once)
     snprintf(expected, sizeof expected,
              ",\"queen\":\"%s\",\"capacity\":4,\"allow\":{\"exec\":false},\"warnings\":[],\"running\":0,"
              "\"done\":2,"
-             "\"failed\":0,\"tasks\":[]",
+             "\"failed\":0,\"tasks\":[],\"starting_count\":0",
              address);
     assert_string_equal(json.data, expected);
     hive_buffer_finish(&json);

@@ -157,7 +157,7 @@ TEST(each_attempt_runs_once)
     }
     run(&succeeds, "task-2", 1);
     assert_int_equal(started, 3);
-    check_health(",\"running\":0,\"done\":3,\"failed\":0,\"tasks\":[]");
+    check_health(",\"running\":0,\"done\":3,\"failed\":0,\"tasks\":[],\"starting_count\":0");
 }
 
 TEST(repeated_requests_wait_for_the_result_but_only_the_last_ones)
@@ -181,6 +181,17 @@ TEST(repeated_requests_wait_for_the_result_but_only_the_last_ones)
     assert_int_equal(started, 1);
 }
 
+TEST(tasks_that_are_not_ready_are_counted_and_listed_last)
+{
+    run(&runs, "task-1", 1);
+    task_report_result(running,
+                       &(struct task_answer){.state = FSM_TASK_RUNNING, .detail = "", .is_starting = true});
+    run(&runs, "task-2", 1);
+    check_health(
+        ",\"running\":2,\"done\":0,\"failed\":0,\"tasks\":[{\"id\":\"task-2\",\"state\":\"running\"},"
+        "{\"id\":\"task-1\",\"state\":\"running\"}],\"starting_count\":1");
+}
+
 TEST(a_drone_at_capacity_is_busy_until_a_task_ends)
 {
     assert_int_equal(run(&runs, "task-1", 1).state, FSM_TASK_RUNNING);
@@ -188,7 +199,7 @@ TEST(a_drone_at_capacity_is_busy_until_a_task_ends)
     run(&runs, "task-2", 1);
     check_health(
         ",\"running\":2,\"done\":0,\"failed\":0,\"tasks\":[{\"id\":\"task-1\",\"state\":\"running\"},"
-        "{\"id\":\"task-2\",\"state\":\"running\"}]");
+        "{\"id\":\"task-2\",\"state\":\"running\"}],\"starting_count\":0");
     assert_int_equal(run(&succeeds, "task-3", 1).code, -EBUSY);
     assert_int_equal(run(&runs, "task-1", 1).state, FSM_TASK_RUNNING); /* it is known already */
 
@@ -198,7 +209,7 @@ TEST(a_drone_at_capacity_is_busy_until_a_task_ends)
     assert_string_equal(reply.detail, "out of luck");
     assert_int_equal(run(&succeeds, "task-3", 1).code, 0);
     task_report(running, FSM_TASK_SUCCEEDED, "");
-    check_health(",\"running\":0,\"done\":3,\"failed\":1,\"tasks\":[]");
+    check_health(",\"running\":0,\"done\":3,\"failed\":1,\"tasks\":[],\"starting_count\":0");
     assert_int_equal(started, 3);
 }
 
