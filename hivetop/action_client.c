@@ -309,7 +309,7 @@ void action_client_submit(struct action_client *client, const char *command)
     if (leader && is_example && replicas == 0) {
         ui_set_status(client->ui, client->model, EVENT_WARNING,
                       "the example was not submitted: it needs a drone that is registered, is not drained, "
-                      "and was started with 'hive --drone --allow exec'");
+                      "and allows programs");
         return;
     }
     struct action_request *request = leader ? new_request(client) : NULL;
