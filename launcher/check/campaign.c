@@ -223,6 +223,9 @@ static enum round_result run_round(struct trial *trial, struct campaign *campaig
         COUNT_OF(campaign->voters) - (trial->traffic.tally.refused_votes - refusals) < MAJORITY - 1;
     if (commits(trial, campaign, appends, is_refused ? SETTLE_MS : CHANCE_MS))
         return ROUND_WON;
+    /* A voter that has just voted for itself may send its refusal before its own vote requests. */
+    if (campaign->term && !were_free(trial, campaign))
+        is_fair = false;
     return have_run && is_fair && sender->appends == appends ? ROUND_REFUSED : ROUND_UNCLEAR;
 }
 

@@ -237,6 +237,9 @@ func (rf *Raft) campaign() {
 }
 
 func (rf *Raft) askForVote(peer int, args VoteArgs, votes *int) {
+	if has["slow-requests"] { // In this style, a reply of the candidate can overtake its vote requests.
+		time.Sleep(heartbeat / 4)
+	}
 	var reply VoteReply
 	if !rf.peers[peer].Call("Raft.RequestVote", &args, &reply) {
 		return

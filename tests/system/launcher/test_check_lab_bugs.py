@@ -134,9 +134,10 @@ def test_the_puts_of_the_check_are_no_progress_of_a_repair(state, package):
 
 
 @pytest.mark.slow
-def test_a_log_that_is_never_saved_is_found_in_every_run(state, package):
-    state.environment["LAB_FAULT"] = "follower-forgets"
-    runs = run_scenarios(state, package, ["restart"], f"--repeat={2 * JOBS}", "--timeout=1m")["scenarios"]
+@pytest.mark.parametrize("name, switches", [("restart", "follower-forgets"), ("repaired-voter", "keep-tail,slow-requests")])
+def test_a_bug_is_found_in_every_run(state, package, name, switches):
+    state.environment["LAB_FAULT"] = switches
+    runs = run_scenarios(state, package, [name], f"--repeat={2 * JOBS}", "--timeout=1m")["scenarios"]
     assert {run["result"] for run in runs} - {"not_tested"} == {"broken"}, runs
 
 
