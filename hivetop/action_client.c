@@ -148,7 +148,7 @@ static void report_action(struct action_request *request, const struct result *r
     client->ui->status.repeats_event = !is_new;
 }
 
-/* The request's action has the name of the program, and says whether it is the example. */
+/* Tells the user whether the queens have accepted the program or service that `request` submitted. */
 static void report_task(const struct action_request *request, const struct result *result)
 {
     struct action_client *client = request->client;

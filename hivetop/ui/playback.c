@@ -199,7 +199,7 @@ static void step(struct playback *playback, struct ui *ui, enum seek_kind kind, 
     playback_go(playback, ui, to_ms);
 }
 
-/* Returns the time of the win of the election that began at `start_ms`, or `start_ms` if nobody has won. */
+/* Returns when the election that began at `start_ms` was won, or `start_ms` if it has no winner. */
 static int64_t outcome_ms(const struct timeline *timeline, int64_t start_ms)
 {
     int64_t win_ms = start_ms ? timeline_first_win(timeline, start_ms) : 0;

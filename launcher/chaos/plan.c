@@ -249,8 +249,8 @@ static uint64_t draw_majority(struct drawing *drawing, int64_t until_ms)
     return away & ~settings->down;
 }
 
-/* Puts a fault that takes the majority away before all others, where nothing can prevent it. It takes at
- * most a third of the run, since a run without acknowledged writes decides nothing. */
+/* Adds an outage of the majority as the plan's first fault, so that no other fault can prevent it. The
+ * outage lasts at most a third of the run, since a run without acknowledged writes has no verdict. */
 static void add_majority_loss(struct drawing *drawing)
 {
     const struct chaos_settings *settings = drawing->settings;

@@ -180,7 +180,7 @@ func (rf *Raft) RequestVote(args *VoteArgs, reply *VoteReply) {
 	}
 }
 
-// PreVote says whether the peer would vote in a new term. It changes nothing.
+// PreVote says whether the peer would vote in a new term, without changing the peer's state.
 func (rf *Raft) PreVote(args *VoteArgs, reply *VoteReply) {
 	rf.lock.Lock()
 	defer rf.lock.Unlock()
