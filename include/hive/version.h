@@ -3,6 +3,6 @@
 #ifndef HIVE_VERSION_H
 #define HIVE_VERSION_H
 
-#define HIVE_VERSION "1.6.0"
+#define HIVE_VERSION "1.7.0"
 
 #endif
