@@ -101,7 +101,7 @@ int64_t hive_event_offset_us(const char *clock, int64_t now_us, int64_t round_tr
 
 /* ---- stories ---- */
 
-#define HIVE_STORY_EVENTS 1024 /* the oldest are dropped first */
+#define HIVE_STORY_EVENTS 1024 /* the oldest are dropped first, except for faults that still last */
 
 struct hive_story {
     /* Owned; in order of time. */

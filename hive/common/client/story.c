@@ -5,7 +5,10 @@
 #include <string.h>
 
 #include "base/reason.h"
+#include "client/replication_events.h"
 #include "hive/memory.h"
+
+#define LASTING_FAULTS_MAX 64 /* that a full story keeps beyond their turn */
 
 void hive_story_finish(struct hive_story *story)
 {
@@ -17,6 +20,33 @@ static bool is_same(const struct hive_event *one, const struct hive_event *other
 {
     return one->time_us == other->time_us && one->number == other->number && one->kind == other->kind &&
            one->term == other->term && strcmp(one->node, other->node) == 0;
+}
+
+/* Returns true if the event has ended or paused a process, or has cut links, and no later event has changed
+ * that. */
+static bool is_lasting_fault(const struct hive_story *story, const struct hive_event *fault)
+{
+    bool is_cut = fault->kind == HIVE_EVENT_CUT;
+    if (!is_cut && !event_is_in(fault->kind, KIND_RANGE(HIVE_EVENT_KILLED, HIVE_EVENT_PAUSED)))
+        return false;
+    for (const struct hive_event *later = fault + 1; later < story_end(story); later++) {
+        if (is_cut && later->kind == HIVE_EVENT_HEALED)
+            return false;
+        bool is_change = event_is_in(later->kind, EVENTS_OF_PROCESSES) || later->kind == HIVE_EVENT_STARTED;
+        if (!is_cut && is_change && strcmp(later->node, fault->node) == 0)
+            return false;
+    }
+    return true;
+}
+
+/* Returns the index of the event that a full story drops: the oldest one that is no lasting fault. Without
+ * its fault, a diagram would draw a queen that is down as running. */
+static size_t index_to_drop(const struct hive_story *story)
+{
+    for (size_t i = 0; i <= LASTING_FAULTS_MAX; i++)
+        if (!is_lasting_fault(story, &story->items[i]))
+            return i;
+    return 0;
 }
 
 const struct hive_event *hive_story_add(struct hive_story *story, const struct hive_event *event)
@@ -31,9 +61,11 @@ const struct hive_event *hive_story_add(struct hive_story *story, const struct h
             return NULL;
     }
     if (story->count == HIVE_STORY_EVENTS) {
-        if (at == 0)
-            return NULL; /* older than all others */
-        memmove(&story->items[0], &story->items[1], (at - 1) * sizeof *story->items);
+        size_t dropped = index_to_drop(story);
+        if (at <= dropped)
+            return NULL; /* the new event is even older */
+        memmove(&story->items[dropped], &story->items[dropped + 1],
+                (at - dropped - 1) * sizeof *story->items);
         at--;
     } else {
         memmove(&story->items[at + 1], &story->items[at], (story->count - at) * sizeof *story->items);

@@ -1,4 +1,5 @@
 /* The events of a cluster: merged in the order of time, with their causes. */
+#include <stdio.h>
 #include <string.h>
 
 #include "client/replication_events.h"
@@ -352,6 +353,37 @@ TEST(events_are_added_once_and_the_oldest_are_dropped)
     assert_int_equal(story.count, HIVE_STORY_EVENTS);
     assert_int_equal(story.items[0].time_us, 101);
     assert_null(hive_story_add(&story, &event));
+}
+
+TEST(a_full_story_keeps_a_fault_until_it_has_ended)
+{
+    ADD(.time_us = 1, .kind = HIVE_EVENT_KILLED, .node = "q1");
+    ADD(.time_us = 2, .kind = HIVE_EVENT_PAUSED, .node = "q2");
+    ADD(.time_us = 3, .kind = HIVE_EVENT_CUT, .node = "q3", .peer = "q4");
+    for (int i = 0; i < 2 * HIVE_STORY_EVENTS; i++)
+        ADD(.time_us = 100 + i, .kind = HIVE_EVENT_MISMATCH, .node = "q4");
+    assert_int_equal(story.items[0].kind, HIVE_EVENT_KILLED);
+    assert_int_equal(story.items[1].kind, HIVE_EVENT_PAUSED);
+    assert_int_equal(story.items[2].kind, HIVE_EVENT_CUT);
+    assert_int_equal(story.items[3].time_us, 100 + HIVE_STORY_EVENTS + 3);
+    assert_null(hive_story_add(&story, &(struct hive_event){.time_us = 50, .node = "q4"}));
+    ADD(.time_us = 5000, .kind = HIVE_EVENT_RUN, .node = "q1");
+    ADD(.time_us = 5001, .kind = HIVE_EVENT_HEALED);
+    ADD(.time_us = 5002, .kind = HIVE_EVENT_MISMATCH, .node = "q4");
+    assert_int_equal(story.items[0].kind, HIVE_EVENT_PAUSED);
+    assert_int_equal(story.items[1].kind, HIVE_EVENT_MISMATCH);
+}
+
+TEST(faults_that_last_do_not_fill_a_story)
+{
+    for (int i = 0; i < HIVE_STORY_EVENTS; i++) {
+        struct hive_event event = {.time_us = i, .kind = HIVE_EVENT_KILLED};
+        snprintf(event.node, sizeof event.node, "d%d", i);
+        add(&event);
+    }
+    for (int i = 0; i < HIVE_STORY_EVENTS; i++)
+        ADD(.time_us = 5000 + i, .kind = HIVE_EVENT_MISMATCH, .node = "q4");
+    assert_int_equal(story.items[HIVE_STORY_EVENTS / 4].kind, HIVE_EVENT_MISMATCH);
 }
 
 TEST(events_of_newer_versions_are_left_out)
