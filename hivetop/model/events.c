@@ -48,6 +48,8 @@ const struct event *events_cause(const struct events *events, const struct event
         before--;
     if (before->kind != EVENT_ELECTED)
         return NULL;
+    if (candidacy && candidacy->is_handover && before->term + 1 < elected->term)
+        return NULL; /* the leader that has handed over had a later term, whose events are lost */
     const struct event *cause = NULL;
     int64_t end_ms = elected->time_ms; /* from then on, it is known not to have led */
     uint64_t terms_without_leader = 0;

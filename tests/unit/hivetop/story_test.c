@@ -153,6 +153,23 @@ TEST(a_leader_that_hands_over_is_not_lost_without_a_launcher_either)
     assert_shows(scene, "right after q1 handed over");
 }
 
+/* q1 has won term 4 after its restart, and the events of that process were lost. */
+TEST(the_loss_of_an_earlier_leader_does_not_explain_a_handover)
+{
+    struct model *model = &scene->model;
+    const struct hive_event candidacy = {.time_us = (model->unix_ms - 995) * 1000,
+                                         .kind = HIVE_EVENT_CANDIDATE,
+                                         .node = "q3",
+                                         .term = 5,
+                                         .reason_code = HIVE_REASON_TRANSFER};
+    happen(scene, 20000, HIVE_EVENT_LEADER, "q1", 3);
+    happen(scene, 1300, HIVE_EVENT_KILLED, "q1", 0);
+    model_take_story(model, model_node_named(model, "q3"), &candidacy, 1);
+    happen(scene, 990, HIVE_EVENT_LEADER, "q3", 5);
+    assert_shows(scene, "q3 became leader of term 5");
+    assert_null(events_cause(&model->events, &model->events.items[model->events.count - 1]));
+}
+
 TEST(an_outage_begins_with_the_first_of_several_losses)
 {
     happen(scene, 20000, HIVE_EVENT_LEADER, "q1", 3);
