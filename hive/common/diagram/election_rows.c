@@ -116,7 +116,9 @@ static const struct scene_wording *wording_of(const struct election *election,
 static void draw_step(struct election *election, const struct election_step *step)
 {
     const char *refusal = refusals[hive_reason_of(step->event)];
-    bool is_leaders_loss = step == election->steps && step->actors == election->old_leader;
+    /* After condensing, the first row can be a later step, by which the old leader may have stepped down. */
+    bool is_first = step == election->steps && step->time_us == election->begin_us;
+    bool is_leaders_loss = is_first && step->actors == election->old_leader;
     const struct scene_field fields[] = {
         {"{role}", .text = is_leaders_loss ? ", the leader," : ""},
         {"{candidate}", .text = step->candidate == LANES_NONE ? "" : election->lanes.names[step->candidate]},

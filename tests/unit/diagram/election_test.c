@@ -458,6 +458,28 @@ TEST(the_removal_of_a_leader_is_the_cause_of_its_handover_even_if_it_is_stopped_
               " 2.0 ms      #   |     q2 wins and leads term 2\n");
 }
 
+TEST(a_queen_that_has_handed_over_is_not_called_the_leader_in_any_number_of_rows)
+{
+    int stops = 0;
+    begin();
+    add_for(HIVE_REASON_TRANSFER, 0, 2, HIVE_EVENT_CANDIDATE, 1, 2);
+    ADD(1, 1, FOLLOWER, 0, 2);
+    ADD(500, 1, TERMINATED, 0, 0);
+    ADD(600, 2, CANDIDATE, 0, 3);
+    ADD(601, 3, VOTED, 2, 3);
+    ADD(602, 2, LEADER, 0, 3);
+    for (int rows = 1; rows < 10; rows++) {
+        struct election election = {0};
+        draw(&election, 3, rows);
+        for (int i = 0; i < election.lanes.row_count; i++) {
+            assert_null(strstr(election.lanes.rows[i].text, "the leader,"));
+            stops += i == 0 && strstr(election.lanes.rows[i].text, "is stopped");
+        }
+        election_finish(&election);
+    }
+    assert_true(stops > 0);
+}
+
 static bool has_duration(int queens)
 {
     struct election election = {0};
