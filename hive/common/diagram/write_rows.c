@@ -41,13 +41,22 @@ static const struct scene_wording no_answer =
     {LANES_SIGN_SILENT, LANES_ASKING, "no answer from {queen}: outcome unknown", "outcome unknown"};
 /* clang-format on */
 
-static const struct scene_wording *wording_of(const struct write_step *step, lanes_set cut_off)
+/* Returns true if the step sends copies that do not arrive, and no other queen has confirmed one. That is
+ * known only if each voter has a lane. */
+static bool lacks_confirmation(const struct write_diagram *write, const struct write_step *step)
+{
+    bool are_copies_lost = step->kind == WRITE_SEND && step->silent == step->actors;
+    return are_copies_lost && step->holders == step->senders && write->members.voters;
+}
+
+static const struct scene_wording *wording_of(const struct write_diagram *write,
+                                              const struct write_step *step, lanes_set cut_off)
 {
     if (step->kind == WRITE_FAULT)
         return scene_fault_wording(step->event, step->actors, cut_off);
     if (step->kind == WRITE_STEP_DOWN && hive_reason_of(step->event) == HIVE_REASON_MAJORITY_LOST)
         return &lost_majority;
-    if (step->kind == WRITE_SEND && step->silent == step->actors && step->holders == step->senders)
+    if (lacks_confirmation(write, step))
         return &lost_copies;
     if (step->kind == WRITE_COPY && !step->copies)
         return &uncounted_copy;
@@ -79,7 +88,7 @@ static void draw_step(struct write_diagram *write, const struct write_step *step
     };
     int64_t time_us = is_early || step->kind == WRITE_LOST ? LANES_NO_TIME : step->time_us - write->begin_us;
     struct lanes_row *row =
-        scene_add_row(&write->lanes, time_us, wording_of(step, cut_off), step->actors, fields);
+        scene_add_row(&write->lanes, time_us, wording_of(write, step, cut_off), step->actors, fields);
     scene_draw_arrows(row, step->senders, step->reached, step->silent);
     scene_draw_lines(&write->lanes, row, &step->scene, cut_off);
     row->is_note = step->kind == WRITE_LOST;

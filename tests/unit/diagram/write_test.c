@@ -314,6 +314,22 @@ TEST(a_later_leader_is_not_drawn_as_running_before_its_first_start)
     write_finish(&write);
 }
 
+/* An older release does not name its voters, so q2 has no lane, although it has confirmed a copy. */
+TEST(a_lost_copy_says_nothing_about_voters_without_a_lane)
+{
+    struct write_diagram write = {0};
+    begin();
+    ADD(0, 1, WRITE_SENT, 0, .from = 1);
+    ADD(1, 1, APPENDED, 0, ENTRY, .from = 1, .voters = 7);
+    ADD(200, 1, SENT, 2, ENTRY);
+    ADD(400, 1, STORED, 2, ENTRY, .voters = 1);
+    ADD(900, 1, SENT, 4, ENTRY);
+    ADD(2000, 4, LEADER, 0, .term = 2);
+    draw(&write, 8, 20);
+    assert_string_equal(write.lanes.rows[2].text, "q1 sends a copy to q4");
+    write_finish(&write);
+}
+
 /* The old leader gets its confirmations late, and does not know yet that it was replaced. */
 TEST(the_time_of_a_commit_is_not_that_of_a_second_one)
 {
