@@ -60,7 +60,7 @@ static bool claims_vote(const struct node *node)
 static bool has_vote(const struct summary *summary, const struct node *node)
 {
     if (!summary->lister || node == summary->lister)
-        return node == summary->leader || claims_vote(node);
+        return claims_vote(node);
     const struct hive_peer_health *peer = find_peer(summary->lister, node->address);
     return peer && (!peer->kind[0] || strcmp(peer->kind, "voter") == 0);
 }
@@ -275,7 +275,7 @@ static void add_drone(const struct model *model, struct summary *summary, const 
 static int count_votes(const struct summary *summary)
 {
     const struct hive_health *lister = &summary->lister->health;
-    int votes = summary->lister == summary->leader || claims_vote(summary->lister);
+    int votes = claims_vote(summary->lister);
     for (size_t i = 0; i < lister->peer_count; i++) {
         const struct hive_peer_health *peer = &lister->peers[i];
         votes += strcmp(peer->address, lister->address) != 0 &&

@@ -200,6 +200,8 @@ void claims_check_screen(const char *screen, int key, int queen)
     if (!find_configuration())
         return;
     claim.voters = find_configuration()->voters;
+    if (find_leader() && !(claim.voters & TRUTH_BIT(find_leader())))
+        return; /* a leader without a vote is about to hand over, so the cluster is not at rest */
     for (const char *word = screen; *word; word += strcspn(word, " \n"), word += strspn(word, " \n")) {
         char line[128];
         snprintf(line, sizeof line, "%.*s", (int)strcspn(word, "\n"), word);

@@ -584,6 +584,15 @@ TEST(without_a_leader_queens_count_that_do_not_report_otherwise)
     assert_int_equal(summarize(model).commit, 20);
 }
 
+/* A learner can become the leader if no voter can win; see raft/election.c. */
+TEST(a_leader_without_a_vote_is_not_counted)
+{
+    struct model *model = calm_model(scene, 5, 0);
+    assert_ptr_equal(summarize(model).leader, model->nodes[0]);
+    snprintf(model->nodes[0]->health.standing, sizeof model->nodes[0]->health.standing, "learner");
+    assert_quorum(model, 4, 4, 1);
+}
+
 TEST(the_lag_is_what_the_leader_reports_else_from_the_last_answer)
 {
     struct model *model = troubled_model(scene);
