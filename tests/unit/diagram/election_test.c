@@ -480,6 +480,23 @@ TEST(a_queen_that_has_handed_over_is_not_called_the_leader_in_any_number_of_rows
     assert_true(stops > 0);
 }
 
+/* The events of the candidate of term 3 were lost with its process. */
+TEST(rounds_are_not_counted_if_one_is_unknown)
+{
+    struct election election = {0};
+    char title[LANES_TEXT_BYTES];
+    begin();
+    ADD(0, 1, KILLED, 0, 0);
+    ADD(5, 2, CANDIDATE, 0, 2);
+    ADD(500, 2, CANDIDATE, 0, 4);
+    ADD(501, 3, VOTED, 2, 4);
+    ADD(502, 2, LEADER, 0, 4);
+    find(&election, 3);
+    election_title(&election, title, sizeof title);
+    assert_string_equal(title, "of term 4: q2 won");
+    election_finish(&election);
+}
+
 static bool has_duration(int queens)
 {
     struct election election = {0};
