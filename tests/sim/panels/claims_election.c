@@ -298,7 +298,9 @@ static uint64_t voters_of_request(int candidate, raft_term term, int64_t time_us
         if (state->is_up && state->term == term && state->vote == candidate)
             return !voters || state->time_us <= time_us ? state->voters : voters;
     }
-    return voters;
+    const struct truth_state *last = truth_at(candidate, time_us);
+    bool has_unsent_pre_vote = !voters && last->role == RAFT_CANDIDATE && last->term + 1 == term;
+    return has_unsent_pre_vote ? last->voters : voters; /* a queen without connections sends nothing */
 }
 
 /* Returns the voters of the step's candidate, or else those of the election's favourite. */
