@@ -681,7 +681,9 @@ static void start_connecting(struct stream *stream)
     struct hive_address address;
     char port[8];
     stream->connect_at_ms = 0;
-    set_timer(stream, MAX(HANDSHAKE_MS, stream->config.timeout_ms / 4));
+    /* Slow motion delays the answer like any message. */
+    int64_t delay_ms = HIVE_SLOW_MESSAGE_MS * (int64_t)(faults_slowness(stream->config.faults) - 1);
+    set_timer(stream, MAX(HANDSHAKE_MS, stream->config.timeout_ms / 4) + delay_ms);
     if (hive_address_parse(stream->address, &address, NULL)) {
         fail_soon(stream, -EINVAL);
         return;
