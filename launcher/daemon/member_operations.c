@@ -191,10 +191,11 @@ static void send_removal(struct operation *operation, const char *leader,
         hive_buffer_append_text(&path, "/loss?ended=1");
         until_ms = now_ms + DISMISS_MS;
     }
+    int64_t attempt_ms = REMOVE_TIMEOUT_MS + control_removal_delay_ms(cluster_file->slow);
     const struct hive_call call = {.method = "DELETE",
                                    .path = path.data,
                                    .timeout_ms = until_ms > now_ms ? until_ms - now_ms : 1,
-                                   .attempt_ms = is_drone ? DISMISS_MS / 4 : REMOVE_TIMEOUT_MS,
+                                   .attempt_ms = is_drone ? DISMISS_MS / 4 : attempt_ms,
                                    .is_keyed = true}; /* it is retried, and an unknown outcome is reported */
     hive_call_finish(operation->removal);
     operation->removal = hive_call_start(nodes->client, &target, &call, take_removal, operation);
@@ -296,6 +297,8 @@ static void remove_member(struct operation *operation, size_t i, int64_t now_ms)
     const struct survey_node *leader = survey_leader(&operation->status);
     bool is_forced = operation->request->is_forced, is_late = now_ms >= operation->begun_ms + FORCE_AFTER_MS;
     if (leader && !(is_forced && is_late)) {
+        if (!is_forced)
+            operation->deadline_ms += control_removal_delay_ms(operation->nodes->cluster_file->slow);
         operation->leader_term = strcmp(leader->address, node->address) == 0 ? leader->health.term : 0;
         if (operation->nodes->sys->change)
             send_change(operation, leader->address, i);

@@ -138,19 +138,19 @@ class State:
         assert result.returncode == status, result
         return result.stderr
 
-    def run(self, *arguments, program=LAUNCHER):
+    def run(self, *arguments, program=LAUNCHER, timeout_s=PATIENCE_S):
         return subprocess.run(
             [program, *arguments],
             env=self.environment,
             stdin=subprocess.DEVNULL,
             capture_output=True,
             text=True,
-            timeout=PATIENCE_S,
+            timeout=timeout_s,
             check=False,
         )
 
-    def order(self, *arguments, status=0):
-        result = self.run(*arguments)
+    def order(self, *arguments, status=0, timeout_s=PATIENCE_S):
+        result = self.run(*arguments, timeout_s=timeout_s)
         assert result.returncode == status, result
         return result.stdout + result.stderr
 

@@ -89,7 +89,8 @@ const struct control_route control_routes[CONTROL_VERBS] = {
 #define SEND_TIMEOUT_MS  30000                       /* more than the launcher takes for any request */
 #define GRACE_TIMEOUT_MS (INT64_C(25) * 3600 * 1000) /* unless it waits for the grace period of a program */
 #define CHECK_TIMEOUT_MS 2000                        /* for a request that it answers at once */
-#define EXPIRY_MS        3000                        /* for a request of a person who waits for its effect */
+#define REMOVAL_MESSAGES 16 /* one after the other, until the successor of a removed leader is a candidate */
+#define EXPIRY_MS        3000 /* for a request of a person who waits for its effect */
 
 /* The sender, for the programs that it starts: they can outlive it for a moment. */
 #define SENDER_VARIABLE "HIVE_SENDER"
@@ -180,11 +181,18 @@ static struct hive_http_request encode(const char *socket_path, const struct con
     };
 }
 
+int64_t control_removal_delay_ms(int slow)
+{
+    return (int64_t)REMOVAL_MESSAGES * HIVE_SLOW_MESSAGE_MS * slow;
+}
+
 static int64_t timeout_of(const struct control_request *request, bool keeps_data)
 {
     bool stops_node = request->verb == CONTROL_STOP || request->verb == CONTROL_RESTART ||
                       request->verb == CONTROL_WIPE || request->verb == CONTROL_REMOVE;
-    return stops_node && keeps_data ? GRACE_TIMEOUT_MS : SEND_TIMEOUT_MS;
+    if (stops_node && keeps_data)
+        return GRACE_TIMEOUT_MS;
+    return SEND_TIMEOUT_MS + (request->verb == CONTROL_REMOVE ? control_removal_delay_ms(HIVE_SLOWEST) : 0);
 }
 
 void control_post(struct hive_http_client *client, const char *socket_path, bool keeps_data,

@@ -115,6 +115,9 @@ void control_become_sender(void);
  * for a suspended launcher, which would carry them out whenever it is resumed. */
 #define CONTROL_EXPIRY_HEADER "Hive-Expires"
 
+/* Returns how much longer the removal of a queen can take with this factor of slow motion. */
+int64_t control_removal_delay_ms(int slow);
+
 #define CONTROL_NODE_PATH "/nodes/NAME"
 
 struct control_route {

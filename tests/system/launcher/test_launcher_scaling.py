@@ -172,12 +172,12 @@ def test_a_removed_leader_leaves_the_members_and_the_disk(state):
     assert launcher.end() == 0 and state.clusters() == []
 
 
-@pytest.mark.parametrize("slowly", [("slow", "10"), ("delay", "queens", "queens", "200ms")])
+@pytest.mark.parametrize("slowly", [("slow", "10"), ("slow", "60"), ("delay", "queens", "queens", "200ms")])
 def test_a_removed_leader_hands_over_although_its_messages_take_long(state, slowly):
     start(state)
     run(state, "put", "a", "1")
     state.order(*slowly)
-    state.order("remove", "leader")
+    state.order("remove", "leader", timeout_s=3 * PATIENCE_S)
     await_(lambda: "was removed, and hands over" in state.run("why").stdout, "the last election is a handover")
 
 
@@ -267,7 +267,7 @@ def test_a_removal_that_is_not_confirmed_has_an_unknown_outcome_and_can_be_repea
     # 2 s and its reply 1 s, which leaves 2 s of the request's timeout, and 2 s for the cut.
     state.order("delay", "leader", "queens", "1s", "--one-way")
     with concurrent.futures.ThreadPoolExecutor() as pool:
-        removal = pool.submit(state.order, "remove", gone, status=4)
+        removal = pool.submit(state.order, "remove", gone, status=4, timeout_s=3 * PATIENCE_S)
         await_(lambda: count_members() == 2, "the change is appended")
         state.order("cut", "leader", "queens")
     assert "may still take effect" in removal.result()
