@@ -70,13 +70,24 @@ char *backup_folder_snapshot(const char *path, struct hive_error *error)
     return snapshot;
 }
 
+char *backup_folder_of_snapshot(const char *snapshot)
+{
+    char *directory = realpath(snapshot, NULL);
+    if (!directory)
+        return NULL;
+    char *slash = strrchr(directory, '/');
+    *slash = '\0';
+    if (strcmp(slash + 1, BACKUP_SNAPSHOT) == 0 && has_contents(directory))
+        return directory;
+    free(directory);
+    return NULL;
+}
+
 char *backup_folder_next_command(const char *snapshot)
 {
     struct hive_buffer command = {0};
-    char *directory = realpath(snapshot, NULL);
-    if (directory)
-        *strrchr(directory, '/') = '\0';
-    if (directory && has_contents(directory)) {
+    char *directory = backup_folder_of_snapshot(snapshot);
+    if (directory) {
         hive_buffer_append_text(&command, "hive restore");
         words_append_quoted(&command, directory);
     }

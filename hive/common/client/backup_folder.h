@@ -28,6 +28,10 @@ char *backup_folder_find(const char *path, struct hive_error *error);
  * on an error. */
 char *backup_folder_snapshot(const char *path, struct hive_error *error);
 
+/* Returns the directory of the backup whose snapshot this file is, or NULL if it belongs to none. The caller
+ * frees the result. */
+char *backup_folder_of_snapshot(const char *snapshot);
+
 /* Returns the `hive restore` command that completes a restore from this snapshot, or NULL if the snapshot is
  * not in a backup's directory. The caller frees the result. */
 char *backup_folder_next_command(const char *snapshot);

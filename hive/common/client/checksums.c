@@ -178,10 +178,11 @@ int checksums_check_snapshot(const char *backup, char **warning, struct hive_err
 {
     struct stat status;
     *warning = NULL;
-    if (stat(backup, &status) < 0 || !S_ISDIR(status.st_mode))
-        return 0;
-    char *directory = backup_folder_find(backup, error);
-    int result = directory ? check_snapshot_in(directory, warning, error) : -ENOENT;
+    bool is_folder = stat(backup, &status) == 0 && S_ISDIR(status.st_mode);
+    char *directory = is_folder ? backup_folder_find(backup, error) : backup_folder_of_snapshot(backup);
+    if (!directory)
+        return is_folder ? -ENOENT : 0;
+    int result = check_snapshot_in(directory, warning, error);
     free(directory);
     return result;
 }

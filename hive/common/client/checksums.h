@@ -47,9 +47,9 @@ int checksums_digest_file(const char *path, void (*on_progress)(const void *cont
 /* Checks that the snapshot that `--restore backup` means is the one that was saved in its directory. The
  * checks within a snapshot cannot notice that it is a whole snapshot of another backup. Returns a negative
  * errno and a message if the snapshot is known to be another one, or if the folder has no backup. Returns 0
- * if `backup` is a single file, or lacks the checksums or the snapshot. Damaged checksums must not prevent a
- * restore either: the function then returns 0, and sets `*warning`, which is otherwise NULL. The caller frees
- * the warning. */
+ * if `backup` is a file outside any backup, or lacks the checksums or the snapshot. Damaged checksums must
+ * not prevent a restore either: the function then returns 0, and sets `*warning`, which is otherwise NULL.
+ * The caller frees the warning. */
 int checksums_check_snapshot(const char *backup, char **warning, struct hive_error *error);
 
 #endif

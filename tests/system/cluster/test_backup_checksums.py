@@ -35,6 +35,10 @@ def test_every_restore_of_a_folder_refuses_the_snapshot_of_another_night(nights,
         for refusal in (refusal_of_queen(given, tmp_path / "queen"), state.refused("--restore", str(given)),
                         do(started_before, "restore", str(given), status=1)):  # fmt: skip
             assert f"{newer}/snapshot does not match its checksum" in refusal and f"move SHA256SUMS out of {newer}" in refusal
+    (tmp_path / "link").symlink_to(newer / "snapshot")
+    for given in newer / "snapshot", tmp_path / "link":
+        for refusal in refusal_of_queen(given, tmp_path / "queen"), state.refused("--restore", str(given)):
+            assert f"{newer}/snapshot does not match its checksum" in refusal
     assert not os.path.exists(state.directory)
     started_before.queens[0].restart()
     assert do(started_before, "get", "night").strip() == "2", "a queen that has its data does not need the backup"
