@@ -8,7 +8,7 @@
 #include "client/replication_events.h"
 #include "hive/memory.h"
 
-#define LASTING_FAULTS_MAX 64 /* that a full story keeps beyond their turn */
+#define OLD_FAULTS_MAX 64 /* a full story keeps at most this many faults from before its other events */
 
 void hive_story_finish(struct hive_story *story)
 {
@@ -22,14 +22,14 @@ static bool is_same(const struct hive_event *one, const struct hive_event *other
            one->term == other->term && strcmp(one->node, other->node) == 0;
 }
 
-/* Returns true if the event has ended or paused a process, or has cut links, and no later event has changed
- * that. */
-static bool is_lasting_fault(const struct hive_story *story, const struct hive_event *fault)
+/* Returns true if the event `fault` has ended or paused a process, or has cut links, and no event up to
+ * `last` has changed that. */
+static bool lasts_until(const struct hive_event *fault, const struct hive_event *last)
 {
     bool is_cut = fault->kind == HIVE_EVENT_CUT;
     if (!is_cut && !event_is_in(fault->kind, KIND_RANGE(HIVE_EVENT_KILLED, HIVE_EVENT_PAUSED)))
         return false;
-    for (const struct hive_event *later = fault + 1; later < story_end(story); later++) {
+    for (const struct hive_event *later = fault + 1; later <= last; later++) {
         if (is_cut && later->kind == HIVE_EVENT_HEALED)
             return false;
         bool is_change = event_is_in(later->kind, EVENTS_OF_PROCESSES) || later->kind == HIVE_EVENT_STARTED;
@@ -39,14 +39,18 @@ static bool is_lasting_fault(const struct hive_story *story, const struct hive_e
     return true;
 }
 
-/* Returns the index of the event that a full story drops: the oldest one that is no lasting fault. Without
- * its fault, a diagram would draw a queen that is down as running. */
+/* Returns the index of the event that a full story drops. That is the oldest one, except that the story keeps
+ * the faults that still last at its first other event. Without its fault, a diagram would draw a queen that
+ * is down as running. */
 static size_t index_to_drop(const struct hive_story *story)
 {
-    for (size_t i = 0; i <= LASTING_FAULTS_MAX; i++)
-        if (!is_lasting_fault(story, &story->items[i]))
+    size_t first_other = 0;
+    while (first_other < OLD_FAULTS_MAX && event_is_in(story->items[first_other].kind, EVENTS_OF_FAULTS))
+        first_other++;
+    for (size_t i = 0; i < first_other; i++)
+        if (!lasts_until(&story->items[i], &story->items[first_other]))
             return i;
-    return 0;
+    return first_other < OLD_FAULTS_MAX ? first_other : 0;
 }
 
 const struct hive_event *hive_story_add(struct hive_story *story, const struct hive_event *event)

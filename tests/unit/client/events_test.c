@@ -355,7 +355,7 @@ TEST(events_are_added_once_and_the_oldest_are_dropped)
     assert_null(hive_story_add(&story, &event));
 }
 
-TEST(a_full_story_keeps_a_fault_until_it_has_ended)
+TEST(a_full_story_keeps_a_fault_as_long_as_it_has_events_from_the_time_of_that_fault)
 {
     ADD(.time_us = 1, .kind = HIVE_EVENT_KILLED, .node = "q1");
     ADD(.time_us = 2, .kind = HIVE_EVENT_PAUSED, .node = "q2");
@@ -370,6 +370,9 @@ TEST(a_full_story_keeps_a_fault_until_it_has_ended)
     ADD(.time_us = 5000, .kind = HIVE_EVENT_RUN, .node = "q1");
     ADD(.time_us = 5001, .kind = HIVE_EVENT_HEALED);
     ADD(.time_us = 5002, .kind = HIVE_EVENT_MISMATCH, .node = "q4");
+    assert_int_equal(story.items[0].kind, HIVE_EVENT_KILLED);
+    for (int i = 0; i < HIVE_STORY_EVENTS; i++)
+        ADD(.time_us = 6000 + i, .kind = HIVE_EVENT_MISMATCH, .node = "q4");
     assert_int_equal(story.items[0].kind, HIVE_EVENT_PAUSED);
     assert_int_equal(story.items[1].kind, HIVE_EVENT_MISMATCH);
 }
