@@ -550,6 +550,8 @@ void election_find(struct election *election, const struct hive_story *story,
     if (outcome->kind == HIVE_EVENT_LEADER && !outcome->node[0])
         return; /* the winner is a former member, which queens of older releases do not name */
     members_source_init(&search.members, story, &election->lanes);
+    /* Without a single vote, nothing shows that the present queens were the voters. */
+    search.members.has_changed |= hive_reason_of(outcome) == HIVE_REASON_ELECTED_EARLIER;
     find_predecessor(&search);
     /* The steps show who takes part, but they refer to lanes, and faults are steps only for queens with a
      * lane. So the search is repeated until it finds no new queen. */

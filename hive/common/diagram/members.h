@@ -20,7 +20,7 @@ struct members_source {
     const struct hive_story *story;
     /* The queens that the cluster has now. */
     struct lanes present;
-    /* The story has a sign that a queen was added, removed or wiped. */
+    /* The present queens may not be the voters: the story has a sign that one was added, removed or wiped. */
     bool has_changed;
 };
 

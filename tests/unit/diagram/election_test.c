@@ -497,6 +497,20 @@ TEST(rounds_are_not_counted_if_one_is_unknown)
     election_finish(&election);
 }
 
+/* q1 may be a learner, since no vote is known. */
+TEST(a_win_that_only_followers_report_claims_nothing_about_the_voters)
+{
+    struct election election = {0};
+    hive_story_finish(&story);
+    ADD(0, 2, TERMINATED, 0, 0);
+    ADD(60, 1, FOLLOWS, 3, 3);
+    assert_non_null(hive_story_add_lost_leader(&story, true));
+    draw(&election, 3, 9);
+    assert_true(election.is_won);
+    assert_int_equal(election.members.count, 0);
+    election_finish(&election);
+}
+
 static bool has_duration(int queens)
 {
     struct election election = {0};
