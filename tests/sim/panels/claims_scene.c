@@ -72,10 +72,12 @@ static bool has_cut_links(const struct claim *claim)
     return true;
 }
 
+/* The removal of a queen heals only the links to that queen. */
 static bool is_healed(const struct claim *claim)
 {
     EACH_QUEEN(queen, claim->actors) {
-        if (truth_at(queen, claim->time_us)->cuts)
+        uint64_t cuts = truth_at(queen, claim->time_us)->cuts;
+        if (cuts && cuts == truth_at(queen, claim->time_us - 1)->cuts)
             return false;
     }
     return true;
