@@ -15,7 +15,6 @@ static void add_event(const struct pending_write *write, enum hive_event_kind ki
                       const struct hive_http_response *response, const char *reason)
 {
     struct poller *poller = write->client->poller;
-    struct node *node = model_node(poller->model, write->address);
     struct hive_event event = {.time_us = hive_clock_monotonic_us() + hive_clock_offset_ms() * 1000,
                                .kind = kind};
     EVENT_VALUE(&event) = write->value;
@@ -26,8 +25,7 @@ static void add_event(const struct pending_write *write, enum hive_event_kind ki
     snprintf(event.node, sizeof event.node, "%.*s", (int)sizeof event.node - 1, write->address);
     snprintf(event.reason, sizeof event.reason, "%.*s", (int)sizeof event.reason - 1, reason);
     model_set_time(poller->model, hive_clock_monotonic_ms(), hive_clock_unix_ms());
-    if (node)
-        model_take_story(poller->model, node, &event, 1);
+    model_take_write_event(poller->model, &event);
     poller->has_news = true;
     poller_speed_up(poller, poller->model->now_ms);
 }

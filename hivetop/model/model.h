@@ -294,6 +294,9 @@ void model_take_action_failed(struct model *model, const struct action *action, 
 /* Events of a queen, with unix times, in order. */
 void model_take_story(struct model *model, struct node *node, const struct hive_event *events, size_t count);
 
+/* Takes an event of the dashboard's own write. Its queen may have been removed since the request. */
+void model_take_write_event(struct model *model, const struct hive_event *event);
+
 /* Returns the queen to ask for decisions: the leader or, if that reports none, the queen with the newest
  * one. Returns NULL if no queen reports any. */
 const struct node *model_decision_source(const struct model *model);

@@ -219,6 +219,12 @@ void model_take_story(struct model *model, struct node *node, const struct hive_
     model_settle_story(model);
 }
 
+void model_take_write_event(struct model *model, const struct hive_event *event)
+{
+    if (model->node_count > 0) /* a recording needs some node, and the event names its own queen */
+        model_take_story(model, model->nodes[0], event, 1);
+}
+
 uint64_t model_launcher_events_taken(const struct model *model, const struct hive_cluster_file *cluster_file)
 {
     size_t count = cluster_file->event_count;

@@ -43,8 +43,7 @@ void dashboard_add_event(int queen, enum hive_event_kind kind, uint64_t value, u
     snprintf(event.node, sizeof event.node, "q%d", queen);
     set_time();
     model_take_cluster_file(&model, cluster_file());
-    if (node_of(queen))
-        model_take_story(&model, node_of(queen), &event, 1);
+    model_take_write_event(&model, &event);
 }
 
 static void poll_queens(void)

@@ -128,6 +128,20 @@ TEST(a_write_takes_the_panel_and_the_replay_keys_until_the_next_election)
     assert_shows(scene, "ELECTION of term 3");
 }
 
+TEST(the_answer_of_a_queen_that_was_removed_meanwhile_is_shown)
+{
+    struct hive_event event = {
+        .time_us = FIXTURE_UNIX_MS * 1000, .kind = HIVE_EVENT_WRITE_SENT, .node = "q9"};
+    EVENT_VALUE(&event) = 1;
+    model_take_write_event(&scene->model, &event);
+    assert_shows(scene, "x=1: no answer yet");
+    event.kind = HIVE_EVENT_WRITE_DONE;
+    event.time_us++;
+    EVENT_ENTRY_INDEX(&event) = 21;
+    model_take_write_event(&scene->model, &event);
+    assert_shows(scene, "x=1: committed");
+}
+
 /* The leader commits the write while it stops, and the client never gets the answer. */
 TEST(a_decided_write_does_not_displace_a_later_win)
 {
