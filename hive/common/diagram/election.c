@@ -111,8 +111,11 @@ static void find_bounds(struct search *search)
     struct election *election = search->election;
     const struct hive_event *chain[HIVE_STORY_EVENTS];
     hive_story_why(search->story, search->outcome, chain, HIVE_STORY_EVENTS);
+    /* The stop of a removed leader can be the cause of a rival's candidacy, but not of the handover. */
+    const struct hive_event *request = last_request(search);
+    const struct hive_event *first_cause = story_follows_removal(request) ? request : chain[0];
     search->begin = search->predecessor ? search->predecessor + 1 : search->story->items;
-    while (search->begin < chain[0] && !is_of_candidacy(election, search->begin))
+    while (search->begin < first_cause && !is_of_candidacy(election, search->begin))
         search->begin++;
     if (search->predecessor && !story_follows_removal(search->begin)) {
         const struct hive_event *loss = loss_of_predecessor(search, search->begin + 1);
@@ -501,6 +504,17 @@ static void add_steps(struct search *search)
     add_win(search);
 }
 
+/* Returns true if each term between that of the previous leader and the election's own is known to have had
+ * no winner. A term whose outcome is unknown may have had a later leader. */
+static bool knows_earlier_rounds(const struct search *search)
+{
+    const struct election *election = search->election;
+    for (uint64_t term = election->term_before + 1; term < election->term; term++)
+        if (!story_last_before(search->story, story_end(search->story), HIVE_EVENT_NOBODY_WON, NULL, term))
+            return false;
+    return true;
+}
+
 /* Returns true if the first step is known to be the moment at which the cluster lost its last leader. Any
  * other first step depends on which events were lost with a process, and hivetop may still have events that
  * the queens no longer have. */
@@ -508,10 +522,8 @@ static bool begins_with_loss(const struct search *search)
 {
     const struct election *election = search->election;
     const struct election_step *first = election->steps;
-    /* A term whose outcome is unknown may have had a later leader. */
-    for (uint64_t term = election->term_before + 1; election->term_before && term < election->term; term++)
-        if (!story_last_before(search->story, story_end(search->story), HIVE_EVENT_NOBODY_WON, NULL, term))
-            return false;
+    if (election->term_before && !election->knows_earlier_rounds)
+        return false;
     if (first->kind == ELECTION_HANDOVER && first->actors) {
         /* The stop of a former member may be missing, if only its address is known. */
         const char *old_leader = election->lanes.names[lanes_first(first->actors)];
@@ -567,6 +579,7 @@ void election_find(struct election *election, const struct hive_story *story,
     set_scenes(&search);
     count_votes(election);
     election->begin_us = election->steps[0].time_us;
+    election->knows_earlier_rounds = knows_earlier_rounds(&search);
     election->has_duration = election->is_won && outcome->number && begins_with_loss(&search);
     if (!election->is_won)
         conclude(election, settled_us);

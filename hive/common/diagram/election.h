@@ -68,8 +68,9 @@ struct election {
     bool is_won, has_failed;
     /* The first step is the loss of the old leader or its handover, and the winner has reported its win. */
     bool has_duration;
-    /* The number of terms with a candidate. */
+    /* The number of terms with a candidate, and whether all earlier ones are known to have had no winner. */
     int rounds;
+    bool knows_earlier_rounds;
     /* The members that the favourite counts on. */
     struct members members;
     /* The times of the first step and of the win. */

@@ -175,9 +175,7 @@ void election_title(const struct election *election, char *text, size_t bytes)
         lanes_format_time(election->won_us - election->begin_us, time);
         hive_buffer_format(&title, " in %s", time);
     }
-    /* Each term begins with a candidacy, but the events of a candidate can be lost with its process. */
-    bool knows_all_rounds = (uint64_t)election->rounds == election->term - election->term_before;
-    if (election->rounds > 1 && (knows_all_rounds || election->lacks_votes))
+    if (election->rounds > 1 && (election->knows_earlier_rounds || election->lacks_votes))
         hive_buffer_format(&title, ", after %d rounds", election->rounds);
     snprintf(text, bytes, "%s", title.data);
     hive_buffer_finish(&title);

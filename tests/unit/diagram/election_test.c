@@ -458,6 +458,27 @@ TEST(the_removal_of_a_leader_is_the_cause_of_its_handover_even_if_it_is_stopped_
               " 2.0 ms      #   |     q2 wins and leads term 2\n");
 }
 
+/* Otherwise, the duration would depend on whether the rival still has its events. */
+TEST(a_rival_does_not_move_the_beginning_of_the_handover_of_a_removed_leader)
+{
+    struct election election = {0};
+    begin();
+    ADD(0, 1, TERMINATED, 0, 0);
+    add_candidacy(2, 2, "q2,q3");
+    struct hive_event *candidacy = &story.items[story.count - 2];
+    int64_t handover_us = candidacy->time_us;
+    candidacy->reason_code = HIVE_REASON_TRANSFER;
+    snprintf(candidacy->peer, sizeof candidacy->peer, "q1");
+    EVENT_LEADER_IS_REMOVED(candidacy) = 1;
+    ADD(8, 4, PRE_VOTE, 1, 2);
+    ADD(9, 4, CANDIDATE, 0, 2);
+    ADD(10, 3, VOTED, 2, 2);
+    ADD(11, 2, LEADER, 0, 2);
+    find(&election, 4);
+    assert_int_equal(election.begin_us, handover_us);
+    election_finish(&election);
+}
+
 TEST(a_queen_that_has_handed_over_is_not_called_the_leader_in_any_number_of_rows)
 {
     int stops = 0;
@@ -480,20 +501,20 @@ TEST(a_queen_that_has_handed_over_is_not_called_the_leader_in_any_number_of_rows
     assert_true(stops > 0);
 }
 
-/* The events of the candidate of term 3 were lost with its process. */
-TEST(rounds_are_not_counted_if_one_is_unknown)
+/* q2 may have won term 2, and the events of that process were lost. */
+TEST(rounds_are_not_counted_if_the_outcome_of_one_is_unknown)
 {
     struct election election = {0};
     char title[LANES_TEXT_BYTES];
     begin();
     ADD(0, 1, KILLED, 0, 0);
-    ADD(5, 2, CANDIDATE, 0, 2);
-    ADD(500, 2, CANDIDATE, 0, 4);
-    ADD(501, 3, VOTED, 2, 4);
-    ADD(502, 2, LEADER, 0, 4);
+    ADD(5, 3, VOTED, 2, 2);
+    ADD(500, 2, CANDIDATE, 0, 3);
+    ADD(501, 3, VOTED, 2, 3);
+    ADD(502, 2, LEADER, 0, 3);
     find(&election, 3);
     election_title(&election, title, sizeof title);
-    assert_string_equal(title, "of term 4: q2 won");
+    assert_string_equal(title, "of term 3: q2 won");
     election_finish(&election);
 }
 
