@@ -20,6 +20,10 @@ static bool has_right_title(const struct claim *claim)
 {
     if (!strstr(claim->text, ", the leader,") || before(claim)->role == RAFT_LEADER)
         return true;
+    /* A fault from before a write has no time in its diagram, and describes the moment of the request. */
+    int64_t sent_us = claim->value ? truth.writes[claim->value].sent_us : 0;
+    if (claim->time_us <= sent_us && truth_at(claim_queen(claim->names[0]), sent_us)->role == RAFT_LEADER)
+        return true;
     const struct truth_state *state = before(claim);
     while (state->is_up && state[-1].role != RAFT_LEADER)
         state--;
