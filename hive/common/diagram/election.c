@@ -111,11 +111,8 @@ static void find_bounds(struct search *search)
     struct election *election = search->election;
     const struct hive_event *chain[HIVE_STORY_EVENTS];
     hive_story_why(search->story, search->outcome, chain, HIVE_STORY_EVENTS);
-    /* The stop of a removed leader can be the cause of a rival's candidacy, but not of the handover. */
-    const struct hive_event *request = last_request(search);
-    const struct hive_event *first_cause = story_follows_removal(request) ? request : chain[0];
     search->begin = search->predecessor ? search->predecessor + 1 : search->story->items;
-    while (search->begin < first_cause && !is_of_candidacy(election, search->begin))
+    while (search->begin < chain[0] && !is_of_candidacy(election, search->begin))
         search->begin++;
     if (search->predecessor && !story_follows_removal(search->begin)) {
         const struct hive_event *loss = loss_of_predecessor(search, search->begin + 1);
@@ -531,6 +528,8 @@ static bool begins_with_loss(const struct search *search)
     }
     if (first->kind != ELECTION_FAULT || !(first->actors & election->old_leader))
         return false;
+    if (first->actors & election->removed_leader)
+        return false; /* a removed leader hands over by itself, perhaps to a queen whose events are lost */
     /* The first step may also be a recovery, or a fault that the leader has outlasted. Whether a delay or a
      * loss of packets has cost the leader its majority cannot be seen from the scene. */
     bool is_slow_link = first->event->kind == HIVE_EVENT_DELAYED || first->event->kind == HIVE_EVENT_LOSSY;

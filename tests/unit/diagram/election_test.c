@@ -458,27 +458,6 @@ TEST(the_removal_of_a_leader_is_the_cause_of_its_handover_even_if_it_is_stopped_
               " 2.0 ms      #   |     q2 wins and leads term 2\n");
 }
 
-/* Otherwise, the duration would depend on whether the rival still has its events. */
-TEST(a_rival_does_not_move_the_beginning_of_the_handover_of_a_removed_leader)
-{
-    struct election election = {0};
-    begin();
-    ADD(0, 1, TERMINATED, 0, 0);
-    add_candidacy(2, 2, "q2,q3");
-    struct hive_event *candidacy = &story.items[story.count - 2];
-    int64_t handover_us = candidacy->time_us;
-    candidacy->reason_code = HIVE_REASON_TRANSFER;
-    snprintf(candidacy->peer, sizeof candidacy->peer, "q1");
-    EVENT_LEADER_IS_REMOVED(candidacy) = 1;
-    ADD(8, 4, PRE_VOTE, 1, 2);
-    ADD(9, 4, CANDIDATE, 0, 2);
-    ADD(10, 3, VOTED, 2, 2);
-    ADD(11, 2, LEADER, 0, 2);
-    find(&election, 4);
-    assert_int_equal(election.begin_us, handover_us);
-    election_finish(&election);
-}
-
 TEST(a_queen_that_has_handed_over_is_not_called_the_leader_in_any_number_of_rows)
 {
     int stops = 0;
@@ -539,6 +518,20 @@ static bool has_duration(int queens)
     bool result = election.has_duration;
     election_finish(&election);
     return result;
+}
+
+TEST(the_stop_of_a_removed_leader_is_not_known_to_be_the_beginning)
+{
+    begin();
+    ADD(0, 1, TERMINATED, 0, 0);
+    ADD(4, 2, PRE_VOTE, 1, 2);
+    struct hive_event *pre_vote = &story.items[story.count - 1];
+    ADD(7, 2, CANDIDATE, 0, 2);
+    ADD(8, 3, VOTED, 2, 2);
+    ADD(9, 2, LEADER, 0, 2);
+    assert_true(has_duration(3));
+    EVENT_LEADER_IS_REMOVED(pre_vote) = 1;
+    assert_false(has_duration(3));
 }
 
 /* The leader of term 2 may have been lost much later than q1. */
