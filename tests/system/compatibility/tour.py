@@ -14,7 +14,7 @@ from cluster import await_
 from lab import Lab
 from launched import State, control
 from raft_bugs import replica
-from releases import V0_3, V1_0, V1_1, V1_2, V1_3, V1_4
+from releases import V0_3, V1_0, V1_1, V1_2, V1_3, V1_4, V1_7
 
 TYPES = {bool: "flag", int: "number", float: "number", str: "text", list: "list", dict: "object"}
 HEADERS = {"etag", "allow", "hive-data-age-ms", "idempotency-replayed"}
@@ -325,6 +325,22 @@ def heirs(tour):
     tour.lab = saved
 
 
+def moves(tour):
+    """In a cluster of its own, so that it has only the decisions about this service."""
+    saved = tour.lab
+    with contextlib.closing(State()) as state:
+        tour.lab = Lab(state, saved.build).start("--queens", "1", "--drones", "2")
+        tour.commands("""
+            hive run --name nap --replicas 2 --wait -- sleep 600
+            hive drain d1 --wait
+        """)
+        await_(lambda: "program-moved" in tour.lab.do("launcher events --json"), "the move is reported")
+        tour.request("GET /decisions")
+        tour.request("GET /decisions?after=soon")
+        tour.command("launcher events --json --cluster lab")
+    tour.lab = saved
+
+
 def verdicts(tour):
     tour.names["broken"] = shlex.quote(replica("missing-is-zero"))
     report = tour.command("launcher check --only answers --strict --protocol maelstrom --first-id 0 --json {broken}")
@@ -390,8 +406,8 @@ def members(tour):
 # In this order, each with the first release that has its features.
 PARTS = [(keys, V0_3), (texts, V0_3), (observation, V0_3), (metrics, V1_0), (elections, V1_0),
          (leases_and_entries, V1_0), (programs, V1_0), (applications, V1_1), (prefixes, V1_1), (testing, V1_1),
-         (projects, V1_2), (copies, V1_2), (whole_backups, V1_3), (heirs, V1_4), (verdicts, V1_2), (faults, V0_3),
-         (chaos, V0_3), (members, V0_3)]
+         (projects, V1_2), (copies, V1_2), (whole_backups, V1_3), (heirs, V1_4), (moves, V1_7), (verdicts, V1_2),
+         (faults, V0_3), (chaos, V0_3), (members, V0_3)]
 
 
 def behaviour(build, release):
