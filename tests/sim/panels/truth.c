@@ -45,13 +45,15 @@ static void find_new_writes(const struct node *node, const struct raft *raft,
     }
 }
 
-/* The first queen whose commit index reaches a write is a leader, which still has the entry at that index. */
+/* The first queen whose commit index reaches a write is a leader, which still has the entry at that index. If
+ * the entry is in a snapshot already, it is older than the write, which a replaced leader has appended. */
 static void decide_write(struct truth_write *write, const struct raft *raft)
 {
     if (write->committed_us != TRUTH_NEVER || write->overruled_us != TRUTH_NEVER ||
         raft_commit_index(raft) < write->index)
         return;
-    if (raft_entry_at(raft, write->index)->term == write->term)
+    const struct raft_entry *entry = raft_entry_at(raft, write->index);
+    if (entry && entry->term == write->term)
         write->committed_us = truth.now_us;
     else
         write->overruled_us = truth.now_us;
