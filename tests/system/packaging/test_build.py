@@ -69,7 +69,7 @@ def test_new_flags_compile_again_and_nothing_else_does(tmp_path, monkeypatch):
 @pytest.fixture
 def compile_probe(tmp_path, monkeypatch):
     """Compiles a text as a file of the launcher, in a tree that has only the Makefile and the headers."""
-    for name in ("CI", "CPPFLAGS", "CFLAGS", "MAKEFLAGS", "MAKELEVEL", "MFLAGS"):
+    for name in ("CI", "VARIANT", "CPPFLAGS", "CFLAGS", "MAKEFLAGS", "MAKELEVEL", "MFLAGS"):
         monkeypatch.delenv(name, raising=False)
     for name in ("Makefile", "include", "hive", "share", "build/packages"):
         (tmp_path / name).parent.mkdir(exist_ok=True)
