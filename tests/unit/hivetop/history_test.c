@@ -507,6 +507,23 @@ TEST(a_held_key_goes_back_at_a_pace_that_does_not_depend_on_the_keyboard)
     finish_past(past);
 }
 
+TEST(the_steps_of_a_held_key_double_after_thirteen_presses_and_then_after_every_eight)
+{
+    struct past *past = start_past(true, HISTORY_BYTES);
+    struct playback playback;
+    playback_init(&playback, &past->model, NULL);
+    playback_start(&playback, &scene->ui);
+    past->model.listener = history_take;
+    past->model.listener_context = &playback.history;
+    run(past, 400);
+    int64_t now_ms = past->model.now_ms;
+    for (int press = 0; press < 24; press++)
+        playback_seek(&playback, &scene->ui, SEEK_BACK, now_ms + 200 * press);
+    assert_int_equal(now_ms - playback.at_ms, 13 * 1000 + 8 * 2000 + 3 * 4000);
+    playback_finish(&playback);
+    finish_past(past);
+}
+
 /* A timeline begins long before hivetop was started. */
 TEST(a_click_on_a_time_before_the_history_shows_its_first_answers)
 {
