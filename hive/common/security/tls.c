@@ -360,6 +360,14 @@ static void break_off(struct hive_tls *tls, int code)
     fail(tls, -ECONNRESET, means_closed(code) ? "connection closed" : gnutls_strerror(code));
 }
 
+/* Sends an alert to a client that has requested a new handshake, and closes the connection. According to
+ * gnutls_record_recv(3), a client may ignore such a request, but a server must perform it or close. */
+static void refuse_renegotiation(struct hive_tls *tls)
+{
+    gnutls_alert_send(tls->session, GNUTLS_AL_WARNING, GNUTLS_A_NO_RENEGOTIATION);
+    fail(tls, -EPROTO, "TLS renegotiation is not supported");
+}
+
 /* Fills the buffer from the network. */
 static void receive(struct hive_tls *tls)
 {
@@ -373,7 +381,9 @@ static void receive(struct hive_tls *tls)
     tls->network.is_drained = count == GNUTLS_E_AGAIN;
     half->size = count > 0 ? (size_t)count : 0;
     half->is_ended = count == 0;
-    if (count < 0 && gnutls_error_is_fatal((int)count))
+    if (count == GNUTLS_E_REHANDSHAKE && tls->is_server)
+        refuse_renegotiation(tls);
+    else if (count < 0 && gnutls_error_is_fatal((int)count))
         break_off(tls, (int)count);
 }
 

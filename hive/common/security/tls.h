@@ -6,8 +6,9 @@
 
 #include "hive/tls.h"
 
-/* TLS 1.2 without the modes that are known to be weak. TLS 1.3 is off, because a bug in GnuTLS (in 3.7.9,
- * and still in 3.8.13) would let any client stop a node. */
+/* TLS 1.2 with forward secrecy. The weaker mode CBC with SHA-1 is accepted, too, because an old client may
+ * have no other. TLS 1.3 is off, because a bug in GnuTLS (in 3.7.9, and still in 3.8.13) would let any client
+ * stop a node. */
 #define TLS_PRIORITIES "SECURE128:-VERS-ALL:+VERS-TLS1.2:-RSA:%SERVER_PRECEDENCE"
 
 /* The certificates that hive_tls_use has read last. A connection keeps the certificates that were in use when

@@ -46,6 +46,28 @@ def test_a_cluster_with_certificates_of_its_own(authority, start_cluster):
     subprocess.run([os.path.join(ROOT, "share/examples/health-check.sh"), queen.address], env=environment, check=True)
 
 
+def test_a_request_for_a_new_handshake_is_refused(authority, start_cluster):
+    cluster = start_cluster(queens=1, queen_options=authority.options(), authority=authority.path)
+    command = ["openssl", "s_client", "-brief", "-connect", cluster.queens[0].address]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0) as openssl:
+        try:
+            openssl.stdin.write(b"R\n")  # the input stays open, so only the queen can end the connection
+            openssl.wait(PATIENCE_S)
+        finally:
+            openssl.kill()
+        assert b"no renegotiation" in openssl.stderr.read()
+    assert hive("put", "a", "1", environment=client(cluster, authority)).returncode == 0
+
+
+def test_an_old_client_may_use_cbc_with_sha_1(authority, start_cluster):
+    cluster = start_cluster(queens=1, queen_options=authority.options(), authority=authority.path)
+    host, port = cluster.queens[0].address.split(":")
+    context = ssl.create_default_context(cafile=authority.path)
+    context.set_ciphers("ECDHE-ECDSA-AES128-SHA")
+    with context.wrap_socket(socket.create_connection((host, int(port)), PATIENCE_S), server_hostname=host) as connection:
+        assert connection.cipher()[0] == "ECDHE-ECDSA-AES128-SHA"
+
+
 def test_a_system_that_forbids_tls_1_2_is_named(authority, tmp_path):
     (tmp_path / "settings").write_text("[overrides]\ndisabled-version = tls1.2\n")
     environment = {**os.environ, "HIVE_TOKEN": TOKEN, "GNUTLS_SYSTEM_PRIORITY_FILE": str(tmp_path / "settings")}
