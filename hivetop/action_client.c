@@ -156,8 +156,9 @@ static void report_task(const struct action_request *request, const struct resul
     char id[HIVE_ID_BYTES];
     if (result->is_done) {
         read_field(result, "id", id, sizeof id);
-        ui_set_status(client->ui, client->model, EVENT_GOOD, "%s submitted as %s; t and o show its output",
-                      name, id);
+        tasks_go_to_submitted(client->ui->tasks, id, name, request->action.is_service);
+        ui_set_status(client->ui, client->model, EVENT_GOOD, "%s submitted as %s; %s its output", name, id,
+                      ui_shows(client->ui, SHOWS_TASKS) ? "o shows" : "t and o show");
         if (!request->action.is_service) /* a service gets its line once it runs */
             model_take_event(client->model, EVENT_INFO, "%s submitted by you: %s", id, name);
         return;

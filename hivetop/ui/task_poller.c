@@ -232,6 +232,16 @@ static void request_details(struct tasks *tasks)
     request(tasks, path, finish_details);
 }
 
+/* Drops the requests that are under way, and makes a listing of all tasks due at once. */
+static void list_again(struct tasks *tasks)
+{
+    hive_http_client_forget(tasks->client, tasks);
+    tasks->is_under_way = tasks->is_detail_under_way = false;
+    tasks->all_ms = 0;
+    tasks->applied = 0;
+    tasks->next_ms = 0;
+}
+
 /* A new leader may have other tasks, so everything is listed again. The former one may never answer. */
 static bool find_leader(struct tasks *tasks)
 {
@@ -239,11 +249,7 @@ static bool find_leader(struct tasks *tasks)
     const char *address = leader ? leader->address : "";
     if (strcmp(address, tasks->address) != 0) {
         snprintf(tasks->address, sizeof tasks->address, "%s", address);
-        hive_http_client_forget(tasks->client, tasks);
-        tasks->is_under_way = tasks->is_detail_under_way = false;
-        tasks->all_ms = 0;
-        tasks->applied = 0;
-        tasks->next_ms = 0;
+        list_again(tasks);
         tasks->problem[0] = '\0';
         tasks->has_news = true;
     }
@@ -367,6 +373,22 @@ void tasks_go_to(struct tasks *tasks, const struct task *task)
 {
     tasks_set_filter(tasks, TASKS_ALL);
     tasks->selected = task->service ? task->service : task->number;
+}
+
+void tasks_go_to_submitted(struct tasks *tasks, const char *id, const char *name, bool is_service)
+{
+    char json[HIVE_ID_BYTES + HIVE_NAME_BYTES + 64];
+    struct task task;
+    snprintf(json, sizeof json, "{\"id\":\"%s\",\"name\":\"%s\",\"state\":\"pending\"}", id, name);
+    if (task_parse(json, strlen(json), TASK_TEXT_BYTES, &task, NULL))
+        return;
+    task.is_service = is_service;
+    task.submitted_ms = tasks_now_ms(tasks);
+    struct task_list submitted = {.items = (struct task *[]){&task}, .count = 1};
+    task_list_merge(&tasks->list, &submitted, false, false);
+    tasks_go_to(tasks, &task);
+    task_finish(&task);
+    list_again(tasks);
 }
 
 void tasks_go_to_troubled(struct tasks *tasks, const struct tasks *unfinished)

@@ -97,6 +97,10 @@ void tasks_set_filter(struct tasks *tasks, enum task_filter filter);
 /* Selects this task, or the service that it is an instance of, also before it is listed. */
 void tasks_go_to(struct tasks *tasks, const struct task *task);
 
+/* Selects a task that the leader has just accepted. The task is added to the list at once, because keys would
+ * otherwise act on an older task until the next listing. */
+void tasks_go_to_submitted(struct tasks *tasks, const char *id, const char *name, bool is_service);
+
 /* Selects the newest task of `unfinished` that does not run or does not stay up, if there is one. */
 void tasks_go_to_troubled(struct tasks *tasks, const struct tasks *unfinished);
 
