@@ -89,6 +89,7 @@ static void show(struct live *live)
     app->tail.is_wanted =
         ui_shows(&app->ui, SHOWS_OVERVIEW) && columns >= MESSAGES_TAIL_COLUMNS && rows >= MESSAGES_TAIL_ROWS;
     app->newest.is_shown = columns >= UI_WIDE_COLUMNS && rows >= TASKS_TAIL_ROWS;
+    app->ui.returns_to_launcher = app->source.launcher.pid == getppid();
     cells_finish(&live->shown);
     app->ui.moment.live_ms = app->model.unix_ms;
     if (app->playback.shown && !app->playback.replay) {

@@ -26,8 +26,8 @@ static const char *const legend[] = {
     "SLOTS     tasks, reserved CPUs or memory: the fullest",
 };
 
-/* The keys that the tutorial needs. With three lines of the legend, they fill the first page at 80x24. */
-static const char first_steps[] = "jEKRP|XWv[0rO:q";
+/* The keys of the tutorial and the tour. With two lines of the legend, they fill the first page at 80x24. */
+static const char first_steps[] = "jEKRP|XWv[0rOS:q";
 
 /* The lines of the help that were collected so far, and what decides which keys are listed. */
 struct listing {

@@ -117,6 +117,8 @@ struct ui {
     bool has_seen_move;
     /* The working directory has build/bin/launcher. After `make run`, the launcher is not in the PATH. */
     bool is_in_sources;
+    /* The cluster's launcher has opened hivetop, so q leads back to that launcher instead of a shell. */
+    bool returns_to_launcher;
     /* A launcher's cluster is shown although this machine has joined another one, and the user named none. */
     bool hides_joined_cluster;
     /* Drawn without selection and keys, for scripts; or, as an export, for people. */

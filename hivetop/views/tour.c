@@ -72,8 +72,21 @@ static bool awaits_move(const struct view *view, const struct node *node)
            view->model->unix_ms - node->since_ms < MOVE_MS;
 }
 
+/* Writes the tip that leads to a shell, and from there to the lessons. It names keys only if hivetop knows
+ * where q leads. */
+static void write_last_tip(const struct ui *ui, char *text, size_t bytes)
+{
+    const char *way = "in a shell,";
+    if (ui->rights.own_cluster[0])
+        way = "press q to quit, then";
+    else if (ui->returns_to_launcher)
+        way = "press q and Ctrl-C to end the cluster, then";
+    snprintf(text, bytes, "%s run '%slauncher lesson' for the lessons", way,
+             ui->is_in_sources ? "build/bin/" : "");
+}
+
 /* Returns the next step of the tour. The text is NULL if no step applies. */
-static struct tip next_tip(const struct view *view)
+static struct tip next_tip(const struct view *view, const char *last_tip)
 {
     const struct model *model = view->model;
     const struct node *leader = view->summary.leader, *troubled = model_node(model, view->diagnosis.node);
@@ -110,9 +123,7 @@ static struct tip next_tip(const struct view *view)
          "press v and E to watch a write in slow motion; W and v end that", false},
         {can_move && !example, NULL, "press S and Enter to run an example program on each drone", false},
         {can_move, example, "press K to kill the drone, and watch its program move", false},
-        {is_well && !model->slow && view->ui->is_in_sources, NULL,
-         "press q to quit, then run 'build/bin/launcher lesson' for the lessons", false},
-        {is_well && !model->slow, NULL, "press q to quit, then run 'launcher lesson' for the lessons", false},
+        {is_well && !model->slow, NULL, last_tip, false},
         {true, NULL, NULL, false}};
     const struct tip *tip = tips;
     while (!tip->applies)
@@ -129,7 +140,9 @@ bool tour_write_tip(const struct view *view, char *text, size_t bytes)
     if (!is_disposable || !can_select || view->model->has_lesson || ui->top->screen != ui->screens[0] ||
         !runs_only_example(view))
         return false;
-    struct tip tip = next_tip(view);
+    char last_tip[128];
+    write_last_tip(ui, last_tip, sizeof last_tip);
+    struct tip tip = next_tip(view, last_tip);
     if (!tip.text || is_effect_pending(view->model))
         return false;
     snprintf(text, bytes, "%s", tip.is_forecast ? "" : "Try it: ");

@@ -1,9 +1,10 @@
 """What a new user sees and presses first."""
 
+import os
 import re
 
 import pytest
-from cluster import await_, hive
+from cluster import BUILD, await_, hive
 from launched import LAUNCHER
 from programs import IMPATIENT
 
@@ -41,10 +42,29 @@ def follow_tip(terminal):
         terminal.type(answers[0] if answers else "y")
 
 
-@pytest.mark.parametrize("columns, rows", [(80, 24), (120, 35)])
-def test_the_tips_alone_lead_to_an_election_a_restart_a_write_a_lost_write_and_a_move(state, open_terminal, columns, rows):
+def follow_last_tip(terminal):
+    """Presses the keys that the tip names, and types its command."""
+    keys, command = terminal.await_text(r"Try it: press (q.*?) to .* then run\s+'([^']+)'").groups()
+    terminal.press("q")
+    if terminal.await_text("y +stop it|Enter opens hivetop")[0].startswith("y"):
+        terminal.press("y")
+    if "Ctrl-C" in keys:
+        terminal.press("C-c")
+    terminal.await_prompt()
+    terminal.type(f"clear; {' '.join(command.split())}\n")
+    terminal.await_text("^first-election ")
+
+
+@pytest.mark.parametrize(
+    "options, columns, rows", [("--queens 5 --drones 3 --top", 80, 24), ("", 120, 36)], ids=["make-run", "plain-launcher"]
+)
+def test_the_tips_alone_lead_through_the_tour_to_the_lessons(state, open_terminal, tmp_path, options, columns, rows):
     terminal = open_terminal(state.environment, columns=columns, rows=rows)
-    terminal.type(f"{LAUNCHER} --queens 5 --drones 3 --top --election-timeout {state.election}\n")
+    (tmp_path / "build").symlink_to(os.path.abspath(BUILD))
+    terminal.type(f"cd {tmp_path}; {LAUNCHER} {options} --election-timeout {state.election}\n")
+    if not options:
+        terminal.await_text("Enter opens hivetop")
+        terminal.press("Enter")
     for sight in (
         r"(?s)DOWN.*ELECTION of term \d+: q\d won",
         r"queens 5/5.*\n WELL",
@@ -63,7 +83,9 @@ def test_the_tips_alone_lead_to_an_election_a_restart_a_write_a_lost_write_and_a
     terminal.await_text("press W, v and E")
     terminal.press("W")
     terminal.await_text("press v and E")
-    terminal.press("W")
+    terminal.press("v", "E")
+    terminal.await_text("x=3 committed")
+    terminal.press("W", "v")
 
     terminal.await_text("press S and Enter")
     terminal.press("S")
@@ -77,11 +99,7 @@ def test_the_tips_alone_lead_to_an_election_a_restart_a_write_a_lost_write_and_a
     terminal.await_text(rf"^ +{index} +t\d+ +example goes to {drone} +committed, on q1 q2 q3 q4 q5")
     terminal.press("r")
     follow_tip(terminal)
-    terminal.await_text("press q to quit, then run '(build/bin/)?launcher lesson'")
-    terminal.press("q")
-    terminal.await_text("y +stop it")
-    terminal.press("y")
-    terminal.await_prompt()
+    follow_last_tip(terminal)
 
 
 def test_actions_apply_to_the_marked_nodes(start_local, open_terminal):

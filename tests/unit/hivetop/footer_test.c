@@ -79,7 +79,7 @@ TEST(the_first_page_of_the_help_ends_with_the_signs)
 {
     press(scene, "?");
     assert_shows(scene, "then quit\n\n Signs\n");
-    assert_shows(scene, "+  marked\nPgDn shows more");
+    assert_shows(scene, "?  no answer\nPgDn shows more");
 }
 
 static bool has_tip(struct scene *scene)
@@ -180,7 +180,10 @@ TEST(the_tour_ends_with_slow_motion_and_the_lessons)
     scene->model.slow = 20;
     assert_shows(scene, "Try it: press v and E");
     scene->model.slow = 0;
-    assert_shows(scene, "Try it: press q to quit, then run 'launcher lesson' for the lessons.");
+    assert_shows(scene, "Try it: in a shell, run 'launcher lesson' for the lessons.");
+    scene->ui.returns_to_launcher = true;
+    assert_shows(scene, "Try it: press q and Ctrl-C to end the cluster, then run 'launcher lesson'");
+    snprintf(scene->ui.rights.own_cluster, sizeof scene->ui.rights.own_cluster, "hive-a");
     scene->ui.is_in_sources = true;
     assert_shows(scene, "Try it: press q to quit, then run 'build/bin/launcher lesson' for the lessons.");
 }
