@@ -271,7 +271,7 @@ static void draw_picture(const struct view *view, struct cells *cells, struct ar
     else
         ring_of_present(&ring, view);
     view_heading(cells, area, heading);
-    int rows = area.rows - 1 - ring_drone_rows(view->model, area.rows - 1);
+    int rows = area.rows - 1 - ring_drone_rows(view->model, area.columns, area.rows - 1);
     ring_draw(&ring, cells, (struct area){area.column, area.row + 1, area.columns, rows});
     ring_draw_drones(view, cells, view_below(area, 1 + rows));
 }

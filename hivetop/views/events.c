@@ -1,5 +1,6 @@
 /* What happened, the newest first, and the results of the safety checks. */
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "client/story.h"
 #include "hive/clock.h"
@@ -10,6 +11,7 @@
 #define TIME_WIDTH_LESS 8
 #define TIME_WIDTH      12 /* with milliseconds, as elections are quick */
 #define AGE_WIDTH       4
+#define SIGN_WIDTH      4 /* with the blanks around the time and the sign */
 #define WIDE_COLUMNS    60
 
 static wchar_t sign_of(const struct event *event)
@@ -56,6 +58,19 @@ static int write_time(const struct view *view, const struct event *event, int co
     return width;
 }
 
+int view_events_columns(const struct view *view, int rows)
+{
+    const struct event *list[EVENT_CAPACITY];
+    int count = (int)ui_events(view->ui, view->model, list), columns = 0;
+    int first = view->ui->lists.scrolls[UI_PANEL_EVENTS].first;
+    for (int i = first; i < count && i < first + rows - 1; i++) {
+        char text[EVENT_TEXT_BYTES + 64];
+        view_event_text(&view->model->events, list[i], text, sizeof text);
+        columns = MAX(columns, AGE_WIDTH + SIGN_WIDTH + cells_width(text));
+    }
+    return columns;
+}
+
 void view_events(const struct view *view, struct cells *cells, struct area area)
 {
     const struct ui *ui = view->ui;
@@ -85,7 +100,8 @@ void view_events(const struct view *view, struct cells *cells, struct area area)
         cells_draw(cells, area.column + width + 2, row, style, sign_of(event));
         if (event->kind != EVENT_NOTE && event->level != EVENT_BAD)
             style = STYLE_NORMAL;
-        cells_put(cells, area.column + width + 4, row, area.columns - width - 4, style, text);
+        cells_put(cells, area.column + width + SIGN_WIDTH, row, area.columns - width - SIGN_WIDTH, style,
+                  text);
         if (first + i == selected && view_is_focused(view, UI_PANEL_EVENTS)) {
             cells_put(cells, area.column, row, 1, STYLE_NORMAL, ">");
             cells_mark(cells, area.column, row, area.columns);

@@ -115,7 +115,7 @@ static bool may_have_tasks(const struct view *view)
 }
 
 /* Returns true if a service has started or a program has moved since the last step of the election or write.
- * On a small screen, the events then matter more than that diagram. */
+ * On a small screen, that diagram must then leave the events their last two lines. */
 static bool has_newer_move(const struct view *view)
 {
     const struct election *election = view->election.election;
@@ -162,8 +162,9 @@ static void place_panels(const struct view *view, struct ui *ui, int columns, in
         content.lacks_drones = false;
     }
     view_measure_election(view, &content);
-    content.has_newer_move = has_newer_move(view);
-    content.is_election_new &= !content.has_newer_move;
+    content.is_election_new &= !has_newer_move(view);
+    panels_make(columns, rows, &content, panels); /* the first pass finds how many events are visible */
+    content.event_columns = view_events_columns(view, panels->events.rows);
     panels_make(columns, rows, &content, panels);
     ui->lists.room[UI_PANEL_QUEENS] = panels->queens.rows - 1;
     ui->lists.room[UI_PANEL_DRONES] = panels->drones.rows - 1 - panels->has_drones_in_line;

@@ -25,7 +25,8 @@
 #define STAGE_ROWS_MIN     14
 #define LANES_COLUMNS      53 /* for the times and texts of an election */
 #define LANE_COLUMNS       4
-#define LANES_MIN          5 /* fewer lanes get as much width as this many */
+#define LANES_MIN          5  /* fewer lanes get as much width as this many */
+#define SIDE_COLUMNS_MIN   36 /* for a panel beside the events */
 #define COLUMN_GAP         2
 #define NOTICE_ROWS        1 /* the height that a notice rarely exceeds */
 #define LOAD_ROWS          1
@@ -138,13 +139,24 @@ static void make_side(struct area *below, const struct panels_content *content, 
     panels->messages = right;
 }
 
-/* Places the tasks or the messages at the right of `area`, and the events in the rest. */
+/* Narrows the area of the events to `columns`, or to what their lines need, and returns the part at its
+ * right. That part keeps SIDE_COLUMNS_MIN. */
+static struct area take_beside_events(struct area *events, int columns, const struct panels_content *content)
+{
+    int most = events->columns - COLUMN_GAP - SIDE_COLUMNS_MIN;
+    return take_right(events, MAX(columns, MIN(content->event_columns, most)));
+}
+
+/* Places the tasks or the messages at the right of `area`, and the events in the rest. The tasks are left out
+ * if they would cut a line of the events. */
 static void make_lists(struct area area, const struct panels_content *content, struct panels *panels)
 {
-    if (content->has_tasks)
-        panels->tasks = take_right(&area, area.columns / 2);
-    else if (content->has_messages && !content->has_details)
-        panels->messages = take_right(&area, left_columns(area.columns, content));
+    if (content->has_tasks) {
+        if (content->event_columns + COLUMN_GAP + SIDE_COLUMNS_MIN <= area.columns)
+            panels->tasks = take_beside_events(&area, area.columns / 2, content);
+    } else if (content->has_messages && !content->has_details) {
+        panels->messages = take_beside_events(&area, left_columns(area.columns, content), content);
+    }
     panels->events = area;
 }
 
@@ -198,7 +210,7 @@ static void make_below(struct area below, const struct panels_content *content, 
         make_wide(below, content, gap, panels);
         return;
     }
-    int kept = gap + (below.rows > ROOMY_ROWS || content->has_newer_move ? EVENTS_ROWS : EVENTS_ROWS_MIN);
+    int kept = gap + (below.rows > ROOMY_ROWS ? EVENTS_ROWS : EVENTS_ROWS_MIN);
     panels->election = take_rows(&below, election_rows(content, below.rows, kept), gap);
     panels->events = below;
 }
@@ -342,7 +354,7 @@ static void make_below_stage(struct area area, const struct panels_content *cont
     bool lacks_commits = content->has_commits && panels->commits.rows == 0;
     if (lacks_commits && !content->has_tasks && area.rows >= COMMITS_ROWS_MIN) {
         panels->events = area;
-        panels->commits = take_right(&panels->events, panels->election.columns);
+        panels->commits = take_beside_events(&panels->events, panels->election.columns, content);
         panels->messages = (struct area){0};
     }
     if (content->election_rows > 0)

@@ -13,7 +13,6 @@
 #define NAME_COLUMNS 12 /* at most */
 #define ROLE_COLUMNS 10
 #define ENTRIES_MAX  64
-#define TEXT_COLUMNS 26 /* for the texts of decisions beside the logs */
 
 struct grid {
     /* Of each column; 0: the gap. */
@@ -177,56 +176,6 @@ int view_log_strip(const struct view *view, const struct log_strip *strip, struc
     return row;
 }
 
-/* Draws the texts of the decisions among the newest entries, one in each row of `area`. */
-static void draw_decisions(const struct view *view, struct cells *cells, struct area area)
-{
-    const struct decisions *decisions = &view->model->decisions;
-    uint64_t last = raft_log_last_index(view->model);
-    size_t at = decisions->count;
-    while (at > 0 && decisions->count - at < (size_t)area.rows &&
-           decisions->items[at - 1].index + (uint64_t)area.rows > last)
-        at--;
-    for (int row = area.row; row < area.row + area.rows; row++, at++) {
-        char index[FORMAT_BYTES];
-        int width = digits(last), column = area.column + width + 2;
-        cells_draw(cells, area.column, row, STYLE_DIM, cells->unicode ? L'│' : L'|');
-        if (at >= decisions->count)
-            continue;
-        snprintf(index, sizeof index, "%" PRIu64, decisions->items[at].index);
-        cells_put_right(cells, area.column + 1, row, width, STYLE_DIM, index);
-        cells_put(cells, column, row, area.column + area.columns - column, STYLE_NORMAL,
-                  decisions->items[at].text);
-    }
-}
-
-/* Returns true if the logs end with a decision, or with one entry after it, such as the first one of a new
- * leader. */
-static bool ends_with_decision(const struct model *model)
-{
-    const struct node *source = model_decision_source(model);
-    uint64_t last = raft_log_last_index(model);
-    return source && source->report.last_decision + 1 >= last && !written_value(&model->story, last, 0);
-}
-
-/* Draws the logs, and beside them what their decisions mean. The texts get room only while the logs end with
- * a decision, so that writes and differences between the logs have the whole panel. */
-static void draw_with_decisions(const struct view *view, const struct log_strip *strip, struct cells *cells,
-                                struct area area)
-{
-    struct area logs = area;
-    int columns = MAX(TEXT_COLUMNS + digits(raft_log_last_index(view->model)), area.columns * 2 / 5);
-    if (ends_with_decision(view->model) && !raft_log_divergence(view->ui, view->model)) {
-        struct grid grid = make_grid(view, strip, MAX(area.columns - columns, 0));
-        if (grid.count > 1)
-            logs.columns = grid.starts[grid.count];
-    }
-    int rows = view_log_strip(view, strip, cells, logs);
-    if (logs.columns < area.columns)
-        draw_decisions(
-            view, cells,
-            (struct area){area.column + logs.columns, area.row, area.columns - logs.columns, rows});
-}
-
 /* The focus is where the logs diverge, or else the end of the shortest one. */
 void view_log_ends(const struct view *view, struct cells *cells, struct area area)
 {
@@ -246,7 +195,7 @@ void view_log_ends(const struct view *view, struct cells *cells, struct area are
     bool has_write = story_last_before(&model->story, story_end(&model->story), HIVE_EVENT_APPENDED, NULL, 0);
     view_heading(cells, area,
                  &(struct heading){"RAFT LOG", false, has_write ? WHOLE_KEY_TEXT : NULL, STYLE_DIM});
-    draw_with_decisions(view, &strip, cells, view_below(area, 1));
+    view_log_strip(view, &strip, cells, view_below(area, 1));
     for (int i = 0; i < area.rows; i++) /* a click opens the entries */
         cells_tag(cells, area.column, area.row + i, area.columns, TAG(TAG_KEY, 'r'));
 }

@@ -84,7 +84,7 @@ void ring_draw_frame(struct cells *cells, struct area box, enum style style, boo
 
 /* Returns how many of a picture's rows the drones get. The number depends only on the members, so that the
  * queens keep their places. */
-int ring_drone_rows(const struct model *model, int rows);
+int ring_drone_rows(const struct model *model, int columns, int rows);
 
 /* Draws the drones side by side, each with the programs that it runs. */
 void ring_draw_drones(const struct view *view, struct cells *cells, struct area area);

@@ -17,21 +17,28 @@ static int count_drones(const struct model *model)
     return (int)(model->node_count - model->queen_count);
 }
 
-int ring_drone_rows(const struct model *model, int rows)
+int ring_drone_rows(const struct model *model, int columns, int rows)
 {
     if (!count_drones(model) || rows < RING_ROWS_MIN + BOX_ROWS - 1)
         return 0;
-    return rows >= RING_ROWS + BOX_ROWS ? BOX_ROWS : BOX_ROWS - 1;
+    int wanted = rows >= RING_ROWS + BOX_ROWS ? BOX_ROWS : BOX_ROWS - 1, queens = (int)model->queen_count;
+    /* Only a frame shows a queen's term and vote, which matter more than the drones. The captions of a
+     * partition need one more row. */
+    bool costs_frames = ring_fits(queens, columns, rows) && !ring_fits(queens, columns, rows - wanted - 1);
+    return costs_frames ? 0 : wanted;
 }
 
-/* Fills `field` with what the drone runs. Of a drone that does not answer, that is unknown, and what it ran
- * last follows if there is room. */
+/* Fills `field` with the drone's programs, or with their number if several names do not fit. Of a drone that
+ * does not answer, they are unknown, and what it ran last follows if there is room. */
 static void fill_programs(const struct view *view, const struct node *drone, struct field *field)
 {
     static const char unknown[] = "unknown: ";
     char programs[sizeof field->text] = "";
     view_write_programs(view, drone, false, programs, sizeof programs);
     if (!view_is_stale(drone)) {
+        size_t count = drone->health.running_task_count;
+        if (count > 1 && cells_width(programs) > field->width)
+            snprintf(programs, sizeof programs, "%zu programs", count);
         field->style = programs[0] ? STYLE_GOOD : STYLE_DIM;
         format_append(field->text, sizeof field->text, "%s", programs[0] ? programs : "no program");
         return;

@@ -66,16 +66,19 @@ TEST(a_follower_is_asked_for_decisions_if_the_leader_reports_none)
     assert_ptr_equal(model_decision_source(&scene->model), scene->model.nodes[0]);
 }
 
-TEST(the_panel_and_the_list_of_entries_name_the_decisions)
+TEST(the_panel_of_logs_keeps_eight_entries_after_a_move)
 {
-    static const char *const texts[] = {"17 d1 is lost", "19 nap goes to d3", "20 nap runs on d3"};
     move_nap(&scene->model);
-    for (size_t i = 0; i < LENGTH(texts); i++) {
-        assert_shows_at(scene, 120, 35, texts[i]);
-        assert_shows_at(scene, 200, 55, texts[i]);
-    }
+    assert_shows_at(scene, 120, 35, "13   14   15   16   17   18   19   20");
+}
+
+TEST(the_list_of_entries_has_each_decision_whole)
+{
+    move_nap(&scene->model);
     press(scene, "r");
     assert_shows(scene, "19  t3   nap goes to d3                  committed, on q1 q2 q3 q4 q5");
+    decide(&scene->model, 18, DECISION_REASSIGNED, "d2", "thumbnail-render-worker goes to d2");
+    assert_shows(scene, "thumbnail-render-worker goes to d2 committed, on q1 q2 q3 q4 q5");
 }
 
 TEST(enter_on_a_line_shows_its_entry_however_old_it_is)
@@ -83,7 +86,6 @@ TEST(enter_on_a_line_shows_its_entry_however_old_it_is)
     move_nap(&scene->model);
     for (size_t i = 0; i < scene->model.queen_count; i++)
         scene->model.nodes[i]->health.log_last = scene->model.nodes[i]->health.log_commit = 5000;
-    assert_null(strstr(screen_text(scene, 120, 35, false), "19 nap goes"));
     press(scene, "e\r");
     assert_shows(scene, "19  t3   nap goes to d3");
 }
@@ -97,9 +99,41 @@ TEST(the_picture_has_each_drone_with_what_it_reports)
                           4);
     press(scene, "v");
     assert_shows(scene, "| web                   | | no program            | | 2 x nap, db starting  |");
+    assert_shows_at(scene, 50, 24, "3 programs");
     fixture_fail(model, "d1", -ETIMEDOUT);
     assert_shows(scene, "+ d1 SILENT ---");
     assert_shows(scene, "| unknown: web ");
+}
+
+TEST(the_drones_cost_no_queen_its_frame)
+{
+    for (int queens = 3; queens <= 9; queens += 2) {
+        for (int rows = 14; rows <= 30; rows++) {
+            bool has_votes[2];
+            for (int drones = 0; drones < 2; drones++) {
+                calm_model(scene, queens, drones);
+                press(scene, "v");
+                has_votes[drones] = strstr(screen_text(scene, 45, rows, false), "voted") != NULL;
+                press(scene, "v");
+            }
+            assert_int_equal(has_votes[1], has_votes[0]);
+        }
+    }
+}
+
+TEST(the_tasks_cut_no_line_of_the_events)
+{
+    struct tasks tasks = {.model = &scene->model, .is_tail = true, .is_shown = true};
+    scene->ui.newest = &tasks;
+    for (int width = 40; width <= 112; width++) {
+        char *line = hive_format("%0*d", width, width);
+        model_take_event(&scene->model, EVENT_INFO, "%s", line);
+        assert_shows_at(scene, 120, 28, line);
+        if (width <= 70)
+            assert_shows_at(scene, 120, 28, "TASKS");
+        free(line);
+    }
+    scene->ui.newest = NULL;
 }
 
 TEST(of_many_drones_the_picture_shows_those_that_work)
@@ -122,7 +156,8 @@ TEST(the_past_has_decisions_and_the_names_of_tasks)
     snapshot_load(&snapshot, &scene->model);
     hive_buffer_finish(&snapshot);
     assert_string_equal(model_task_name(&scene->model, 100), "web");
-    assert_shows_at(scene, 120, 35, "19 nap goes to d3");
+    press(scene, "r");
+    assert_shows(scene, "19  t3   nap goes to d3");
 }
 
 TEST(the_names_of_tasks_that_have_ended_are_dropped)
