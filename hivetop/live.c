@@ -179,6 +179,7 @@ static bool is_accident(struct live *live, int key)
     while (ui->top->screen->kind != SCREEN_PROMPT && screen_key() != KEYS_NONE)
         continue;
     live->last_key = KEYS_NONE;
+    ui->top->has_line_end = ui->top->text[0] != '\0';
     ui_set_status(ui, playback_model(&live->app->playback), EVENT_WARNING,
                   "too many keys at once: press the last one again");
     return true;
@@ -266,6 +267,9 @@ static void take_key(struct live *live, int key)
     if (is_accident(live, key))
         return;
     const struct model *shown = playback_model(&app->playback);
+    /* A tab that more input follows at once is part of a paste that the terminal has not marked. */
+    if (key == KEYS_TAB && app->ui.top->screen->is_exact && screen_has_input(ALONE_MS))
+        input_paste(&app->ui, shown, "\t");
     unsigned reactions = key == KEYS_MOUSE   ? take_mouse(live)
                          : key == KEYS_PASTE ? input_paste(&app->ui, shown, screen_pasted())
                                              : input_key(&app->ui, shown, key);

@@ -146,8 +146,10 @@ static unsigned open_filter(const struct press *press)
 
 static unsigned open_save(const struct press *press)
 {
-    static const struct screen prompt = {SCREEN_PROMPT, "save to: ", .text_bytes = MESSAGES_PATH_BYTES,
-                                         .key = type_path, .draw = view_prompt};
+    static const struct screen prompt = {
+        SCREEN_PROMPT,      "save to: ",     .text_bytes = MESSAGES_PATH_BYTES,
+        .is_exact = true,   .answers = "\r", .key = type_path,
+        .draw = view_prompt};
     const struct messages *messages = press->ui->messages;
     time_t seconds = (time_t)(messages->unix_ms / 1000);
     struct tm now;

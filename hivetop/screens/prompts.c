@@ -23,10 +23,9 @@ static unsigned type(const struct press *press)
     return REACTION_BACK | (press->text[0] || has_default ? purpose->reaction : REACTION_NONE);
 }
 
-#define PROMPT_DRAWN_BY(function)                                                                            \
-    SCREEN_PROMPT, .state_bytes = sizeof(struct purpose), .text_bytes = UI_INPUT_BYTES, .answers = "\r",     \
-                   .key = type, .draw = (function)
-#define PROMPT PROMPT_DRAWN_BY(view_prompt)
+#define PROMPT(bytes, function)                                                                              \
+    SCREEN_PROMPT, .state_bytes = sizeof(struct purpose), .text_bytes = (bytes), .is_exact = true,           \
+                   .answers = "\r", .key = type, .draw = (function)
 
 /* Draws the prompt for a command. While it is empty, it says what Enter alone does. */
 static void draw_command(const struct view *view, const void *state, struct cells *cells)
@@ -40,9 +39,10 @@ static void draw_command(const struct view *view, const void *state, struct cell
               "a shell command, or Enter alone for an example service");
 }
 
-static const struct screen task_prompt = {PROMPT_DRAWN_BY(draw_command), .title = "run on a drone: "};
-static const struct screen note_prompt = {PROMPT, .title = "note: "};
-static const struct screen save_prompt = {PROMPT, .title = "save the last hour as: "};
+static const struct screen task_prompt = {PROMPT(UI_INPUT_BYTES, draw_command), .title = "run on a drone: "};
+static const struct screen note_prompt = {PROMPT(EVENT_TEXT_BYTES, view_prompt), .title = "note: "};
+static const struct screen save_prompt = {PROMPT(UI_INPUT_BYTES, view_prompt),
+                                          .title = "save the last hour as: "};
 
 /* Opens a prompt whose text is passed on with `reaction`. The status `canceled` is shown after Escape. */
 static unsigned ask(struct ui *ui, const struct screen *prompt, unsigned reaction, const char *canceled)

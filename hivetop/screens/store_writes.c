@@ -1,6 +1,4 @@
 /* The prompts and questions with which a key of the store is put or deleted. */
-#include <limits.h>
-
 #include "screens/screens.h"
 #include "ui/store.h"
 
@@ -52,10 +50,10 @@ static void take_typed_key(struct store *store, char *typed, char value[UI_INPUT
 
 static unsigned type_put(const struct press *press);
 
-#define PUT .text_bytes = UI_INPUT_BYTES, .key = type_put, .draw = view_prompt
+#define PUT .text_bytes = UI_INPUT_BYTES, .is_exact = true, .key = type_put, .draw = view_prompt
 
 static const struct screen key_prompt = {SCREEN_PROMPT, "put the key: ", PUT};
-static const struct screen value_prompt = {SCREEN_PROMPT, "with the value: ", PUT};
+static const struct screen value_prompt = {SCREEN_PROMPT, "with the value: ", PUT, .answers = "\r"};
 
 /* Handles a key in the two prompts of a put. Enter leads from the key to the value, and then to the
  * question. */
@@ -66,9 +64,7 @@ static unsigned type_put(const struct press *press)
         return press_reply(press, EVENT_INFO, "nothing was written");
     if (press->code != KEYS_ENTER || (ui->top->screen == &key_prompt && !press->text[0]))
         return REACTION_NONE;
-    if (strlen(press->text) + MB_LEN_MAX >= UI_INPUT_BYTES) { /* the end of pasted text may be missing */
-        press_reply(press, EVENT_WARNING, "nothing was written: the text is too long for this line");
-    } else if (ui->top->screen == &key_prompt) {
+    if (ui->top->screen == &key_prompt) {
         take_typed_key(ui->store, press->text, ui_open(ui, &value_prompt)->text);
     } else {
         hive_buffer_append_text(&ui->store->write.value, press->text);

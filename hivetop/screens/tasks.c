@@ -127,7 +127,7 @@ static unsigned type_replicas(const struct press *press)
 static unsigned ask_service(const struct press *press)
 {
     static const struct screen prompt = {
-        SCREEN_PROMPT,   "number of instances: ", .text_bytes = UI_INPUT_BYTES,
+        SCREEN_PROMPT,   "number of instances: ", .text_bytes = UI_INPUT_BYTES, .is_exact = true,
         .answers = "\r", .key = type_replicas,    .draw = view_prompt};
     const struct task *task = tasks_find_selected(press->ui->tasks);
     enum action_kind kind = (enum action_kind)press->argument;

@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "terminal/cells.h"
 #include "terminal/line_editor.h"
 
 #define REST_MS  500  /* even on a slow line, the rest of a sequence arrives within this time */
@@ -40,22 +41,17 @@ static void begin_paste(struct keyboard *keyboard)
 
 static void end_paste(struct keyboard *keyboard)
 {
-    size_t bytes = strlen(keyboard->paste);
-    if (bytes > 0 && keyboard->paste[bytes - 1] == ' ')
-        keyboard->paste[bytes - 1] = '\0';
     keyboard->is_pasting = false;
     add_key(keyboard, KEYS_PASTE);
 }
 
-/* Line breaks and other control characters become a blank. Keys, from sequences in the text, are dropped. */
+/* Appends a character to the pasted text. ESC stands for what the text cannot hold: a zero byte, or an escape
+ * sequence. */
 static void paste_character(struct keyboard *keyboard, int code)
 {
-    bool is_control = code < ' ' || (code >= 0x7f && code < 0xa0);
-    size_t bytes = strlen(keyboard->paste), behind = 0;
-    if (code >= KEYS_UP || (bytes == 0 && (is_control || code == ' ')) ||
-        (is_control && keyboard->paste[bytes - 1] == ' '))
-        return;
-    line_key(keyboard->paste, sizeof keyboard->paste, &behind, is_control ? ' ' : code);
+    char bytes[RUNE_TEXT_BYTES];
+    rune_encode(code == 0 || code >= KEYS_UP ? ESC : (wchar_t)code, bytes);
+    line_insert(keyboard->paste, sizeof keyboard->paste, 0, bytes);
 }
 
 /* ---- sequences ---- */
@@ -102,6 +98,8 @@ static void end_sequence(struct keyboard *keyboard, int final)
         begin_paste(keyboard);
     } else if (final == '~' && keyboard->parameter == 201 && keyboard->is_pasting) {
         end_paste(keyboard);
+    } else if (keyboard->is_pasting) {
+        paste_character(keyboard, ESC);
     } else if (keyboard->string[0] == '<') {
         end_mouse_report(keyboard);
     } else if (keyboard->length == 1 && (final == 'M' || final == '[')) {
@@ -135,6 +133,8 @@ static void end_string(struct keyboard *keyboard)
 
 static void take_escape(struct keyboard *keyboard, int code)
 {
+    if (keyboard->is_pasting && code != '[') /* only ESC [ can begin the mark that ends the paste */
+        paste_character(keyboard, ESC);
     switch (code) {
     case '[':
         begin(keyboard, KEYBOARD_SEQUENCE, code);
@@ -235,6 +235,8 @@ static void take_character(struct keyboard *keyboard, int code, bool is_late)
 static void settle(struct keyboard *keyboard)
 {
     bool is_alone = keyboard->length == 0; /* nothing came after the introducer */
+    if (keyboard->is_pasting)              /* at least the mark of its end is still to come */
+        return;
     if (keyboard->state == KEYBOARD_ESCAPE) {
         keyboard->state = KEYBOARD_KEYS;
         keyboard->is_after_escape = true;

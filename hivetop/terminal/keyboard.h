@@ -26,7 +26,8 @@ enum key_code {
     KEYS_ENTER = '\r',
     KEYS_ESCAPE = 0x1b,
     KEYS_BACKSPACE = 0x7f,
-    KEYS_UP = 0x110000, /* above all characters */
+    KEYS_INVALID = 0xfffd, /* the replacement character, for bytes that cannot be decoded */
+    KEYS_UP = 0x110000,    /* above all characters */
     KEYS_DOWN,
     KEYS_LEFT,
     KEYS_RIGHT,
@@ -55,7 +56,7 @@ enum key_code {
 #define KEYBOARD_SGR_MOUSE_ON "\033[?1006h"
 /* Asks the terminal for its background (OSC 11). */
 #define KEYBOARD_BACKGROUND  "\033]11;?\033\\"
-#define KEYBOARD_PASTE_BYTES 4096 /* the rest of a longer text is dropped */
+#define KEYBOARD_PASTE_BYTES 8192 /* more than any field holds; the rest of a longer text is dropped */
 
 enum keyboard_state {
     KEYBOARD_KEYS,
@@ -89,7 +90,7 @@ struct keyboard {
         int column, row, wheel;
     } mouse;
     bool is_pasting;
-    /* After KEYS_PASTE: one line without control characters. */
+    /* After KEYS_PASTE: the text, with its control characters. */
     char paste[KEYBOARD_PASTE_BYTES];
     /* Keys that were recognized, the next one first. */
     int keys[4], key_count;

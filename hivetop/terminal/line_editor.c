@@ -47,7 +47,7 @@ static size_t word_after(const char *text, size_t at)
     return at;
 }
 
-void line_insert(char *text, size_t capacity, size_t behind, const char *more)
+bool line_insert(char *text, size_t capacity, size_t behind, const char *more)
 {
     size_t used = strlen(text), room = capacity - used - 1, bytes = strnlen(more, capacity);
     if (bytes > room) {
@@ -57,14 +57,15 @@ void line_insert(char *text, size_t capacity, size_t behind, const char *more)
     }
     memmove(text + used - behind + bytes, text + used - behind, behind + 1);
     memcpy(text + used - behind, more, bytes);
+    return more[bytes] == '\0';
 }
 
 /* Encodes the code point `rune` as UTF-8, and inserts it at the cursor. */
-static void insert_character(char *text, size_t capacity, size_t behind, wchar_t rune)
+static enum line_result insert_character(char *text, size_t capacity, size_t behind, wchar_t rune)
 {
     char bytes[RUNE_TEXT_BYTES];
     rune_encode(rune, bytes);
-    line_insert(text, capacity, behind, bytes);
+    return line_insert(text, capacity, behind, bytes) ? LINE_EDITED : LINE_FULL;
 }
 
 enum line_result line_key(char *text, size_t capacity, size_t *behind, int key)
@@ -118,8 +119,7 @@ enum line_result line_key(char *text, size_t capacity, size_t *behind, int key)
         if (key < ' ' || (key >= 0x80 && key < 0xa0) ||
             key >= KEYS_UP) /* control characters and other keys */
             return LINE_NOT_MINE;
-        insert_character(text, capacity, *behind, (wchar_t)key);
-        return LINE_EDITED;
+        return insert_character(text, capacity, *behind, (wchar_t)key);
     }
     memmove(text + from, text + to, end - to + 1);
     *behind = end - to;

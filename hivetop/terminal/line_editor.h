@@ -5,6 +5,7 @@
 #ifndef TERMINAL_LINE_EDITOR_H
 #define TERMINAL_LINE_EDITOR_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 /* What a key has done to the line. */
@@ -13,6 +14,7 @@ enum line_result {
     LINE_NOT_MINE, /* the key has no meaning in a line of text */
     LINE_MOVED,
     LINE_EDITED,
+    LINE_FULL, /* there was no room for the character */
 };
 
 /* Applies a key to `text`, a buffer of `capacity` bytes, and updates the cursor. A printable character is
@@ -20,7 +22,7 @@ enum line_result {
 enum line_result line_key(char *text, size_t capacity, size_t *behind, int key);
 
 /* Inserts `more` into `text` at the cursor. If the buffer is too small, only the whole characters that fit
- * are inserted. */
-void line_insert(char *text, size_t capacity, size_t behind, const char *more);
+ * are inserted, and the result is false. */
+bool line_insert(char *text, size_t capacity, size_t behind, const char *more);
 
 #endif

@@ -583,8 +583,6 @@ static int translate(int code)
     return code >= KEY_F(1) && code <= KEY_F(10) ? KEYS_F1 + code - KEY_F(1) : KEYS_OTHER;
 }
 
-#define REPLACEMENT_CHARACTER 0xfffd
-
 /* Adds a byte to a character. KEYS_NONE: more must follow. If the locale has only ASCII, the terminal most
  * likely sends UTF-8. */
 static int decode(int code)
@@ -602,11 +600,11 @@ static int decode(int code)
     if (result == (size_t)-2)
         return KEYS_NONE;
     if (result != (size_t)-1)
-        return character < KEYS_UP ? (int)character : REPLACEMENT_CHARACTER;
+        return character < KEYS_UP ? (int)character : KEYS_INVALID;
     state = (mbstate_t){0};
     if (!is_first)
         ungetch(code); /* it may begin the next character */
-    return REPLACEMENT_CHARACTER;
+    return KEYS_INVALID;
 }
 
 /* The next character or key code that ncurses reads, or KEYS_NONE. After an invalid byte, wget_wch would drop

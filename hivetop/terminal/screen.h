@@ -42,7 +42,7 @@ void screen_repaint(void);
  * keys. */
 int screen_key(void);
 
-/* After KEYS_PASTE: the text, as one line without control characters. */
+/* After KEYS_PASTE: the text, in which each line end is \r. */
 const char *screen_pasted(void);
 
 /* Waits up to `timeout_ms` for a key. */

@@ -1,16 +1,77 @@
 /* The text field of the top layer gets a key first, its screen the rest. The mouse does nothing that a key
- * could not do, and asks the same questions. */
+ * could not do, and asks the same questions.
+ *
+ * A field holds one line of limited length, so it cannot hold everything that is pasted. That does no harm to
+ * a search. But if the screen runs or stores its text (`is_exact`), the field records why the text differs
+ * from the input (`flaw`), and refuses Enter until the user has erased the text. */
 #include "ui/input.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "terminal/line_editor.h"
 #include "ui/keys.h"
 
+#define SEVERAL_LINES "has several lines"
+#define TOO_LONG      "is too long"
+#define UNPRINTABLE   "has control characters or invalid bytes"
+
+static void set_flaw(struct layer *layer, const char *flaw)
+{
+    if (layer->screen->is_exact && !layer->flaw)
+        layer->flaw = flaw;
+}
+
+/* Applies a key to the field. Returns LINE_NOT_MINE if the screen has no field. */
+static enum line_result edit_field(struct layer *layer, int key)
+{
+    if (!layer->screen->text_bytes)
+        return LINE_NOT_MINE;
+    if (layer->flaw && key == KEYS_CONTROL_U) /* the part behind the cursor has to go, too */
+        layer->behind = 0;
+    size_t old_bytes = strlen(layer->text);
+    enum line_result result = line_key(layer->text, layer->screen->text_bytes, &layer->behind, key);
+    if (result == LINE_NOT_MINE)
+        return result;
+    if (result == LINE_FULL)
+        set_flaw(layer, TOO_LONG);
+    if (key == KEYS_INVALID)
+        set_flaw(layer, UNPRINTABLE);
+    if (layer->has_line_end && strlen(layer->text) > old_bytes)
+        set_flaw(layer, SEVERAL_LINES);
+    layer->has_line_end = false;
+    if (!layer->text[0])
+        layer->flaw = NULL;
+    return result;
+}
+
+/* Inserts pasted text at the cursor, without its final line ends. A search also omits the blanks around the
+ * text. Control characters become blanks, but an exact field keeps tabs. */
+static void paste_into_field(struct layer *layer, const char *text)
+{
+    const char *margin = layer->screen->is_exact ? "\r" : "\r\t ";
+    char line[KEYBOARD_PASTE_BYTES];
+    snprintf(line, sizeof line, "%s", layer->text[0] ? text : text + strspn(text, margin));
+    for (size_t end = strlen(line); end > 0 && strchr(margin, line[end - 1]); end--)
+        line[end - 1] = '\0';
+    for (char *at = line; *at; at++) {
+        bool is_control = (unsigned char)*at < ' ' || *at == KEYS_BACKSPACE;
+        if (!is_control || (*at == '\t' && layer->screen->is_exact))
+            continue;
+        set_flaw(layer, *at == '\r' ? SEVERAL_LINES : UNPRINTABLE);
+        *at = ' ';
+    }
+    if (strstr(line, "\ufffd")) /* KEYS_INVALID */
+        set_flaw(layer, UNPRINTABLE);
+    bool is_inserted = line_insert(layer->text, layer->screen->text_bytes, layer->behind, line);
+    if (!is_inserted || strlen(text) > UI_INPUT_BYTES) /* the keyboard may have cut such a text */
+        set_flaw(layer, TOO_LONG);
+}
+
 bool input_is_answer(const struct ui *ui, int key)
 {
     const char *answers = ui->top->screen->answers;
-    return answers && key > 0 && key < 0x80 && strchr(answers, key);
+    return answers && !ui->top->flaw && key > 0 && key < 0x80 && strchr(answers, key);
 }
 
 bool input_wants_interrupt_key(const struct ui *ui)
@@ -49,9 +110,11 @@ unsigned input_key(struct ui *ui, const struct model *model, int key)
     ui->status.text[0] = '\0';
     ui->selection.awaits_leader = false;
     struct layer *top = ui->top;
-    enum line_result result = LINE_NOT_MINE;
-    if (top->screen->text_bytes)
-        result = line_key(top->text, top->screen->text_bytes, &top->behind, key);
+    enum line_result result = edit_field(top, key);
+    if (top->flaw)
+        ui_set_status(ui, model, EVENT_BAD, "refused: the text %s; Ctrl-U erases it, Esc cancels", top->flaw);
+    if (top->flaw && key == KEYS_ENTER)
+        return REACTION_NONE;
     if (result != LINE_NOT_MINE)
         return result == LINE_EDITED ? pass_key(ui, model, KEYS_EDITED) : REACTION_NONE;
     if (key >= KEYS_ALT) {
@@ -66,7 +129,7 @@ unsigned input_key(struct ui *ui, const struct model *model, int key)
 unsigned input_paste(struct ui *ui, const struct model *model, const char *text)
 {
     if (ui->top->screen->text_bytes) {
-        line_insert(ui->top->text, ui->top->screen->text_bytes, ui->top->behind, text);
+        paste_into_field(ui->top, text);
         return input_key(ui, model, KEYS_EDITED);
     }
     ui_set_status(ui, model, EVENT_WARNING,

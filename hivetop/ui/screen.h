@@ -87,6 +87,8 @@ struct screen {
     unsigned shows, needs;
     /* The sizes of the screen's private state and of its text field. */
     size_t state_bytes, text_bytes;
+    /* True if the text is run or stored, so that Enter must refuse a text that differs from the input. */
+    bool is_exact;
     /* The screen's own keys, another screen whose keys work here as well, and the keys in the footer. */
     const struct key *keys;
     const struct screen *base;
@@ -116,6 +118,10 @@ struct layer {
     /* The text field, and the number of bytes between its cursor and its end. */
     char text[UI_INPUT_BYTES];
     size_t behind;
+    /* Why the text of an exact field differs from the input, such as "is too long", or NULL. */
+    const char *flaw;
+    /* True if an Enter after the text was ignored, so that more text would be a second line. */
+    bool has_line_end;
 };
 
 /* Opens a screen on top of the stack, and returns its new layer. A screen is open at most once, so an older

@@ -177,7 +177,7 @@ def test_text_is_pasted_and_edited_in_a_field(start_local, open_terminal):
     terminal.await_text("leader q1")
     terminal.press("S")
     terminal.await_text("^run on a drone:")
-    terminal.tmux("set-buffer", "Kyoto\nand\tOsaka\n")
+    terminal.tmux("set-buffer", "Kyoto and Osaka\n")
     terminal.tmux("paste-buffer", "-p", "-r")
     terminal.await_text("^run on a drone: Kyoto and Osaka$")
     terminal.press("M-b", "C-Left", "x", "M-f", "C-Right", "y")

@@ -1,0 +1,95 @@
+/* A prompt whose text is run or stored passes on exactly what the terminal has sent, or nothing. */
+#include "hivetop/terminal/keyboard.h"
+#include "unit/hivetop/fixture.h"
+
+/* Sends the text as a terminal that marks pasted text does. */
+static void paste(struct scene *scene, const char *text)
+{
+    struct keyboard keyboard = {0};
+    char *marked = hive_format("\033[200~%s\033[201~", text);
+    for (const char *at = marked; *at; at++)
+        keyboard_take(&keyboard, *at, 0);
+    free(marked);
+    assert_int_equal(keyboard_next(&keyboard), KEYS_PASTE);
+    input_paste(&scene->ui, &scene->model, keyboard.paste);
+}
+
+static void expect_refusal(struct scene *scene, const char *reason)
+{
+    assert_int_equal(press(scene, "\r\r"), REACTION_NONE);
+    assert_shows(scene, reason);
+    press(scene, "\033");
+}
+
+TEST(each_paste_of_four_pieces_runs_unchanged_or_is_refused)
+{
+    enum { PIECES = 8, PRINTABLE = 3, LINE_END = 3 };
+    static const char *const pieces[PIECES] = {"a", " ", "\t", "\r", "\003", "\177", "\033[1m", "\033]0;x\a"};
+    for (int number = 0; number < PIECES * PIECES * PIECES * PIECES; number++) {
+        char text[64] = "", command[64] = "echo";
+        bool has_ended = false, is_one_line = true;
+        for (int i = 0, rest = number; i < 4; i++, rest /= PIECES) {
+            int piece = rest % PIECES;
+            format_append(text, sizeof text, "%s", pieces[piece]);
+            if (piece == LINE_END)
+                has_ended = true;
+            else if (piece < PRINTABLE && !has_ended)
+                format_append(command, sizeof command, "%s", pieces[piece]);
+            else
+                is_one_line = false;
+        }
+        press(scene, "Secho");
+        paste(scene, text);
+        assert_int_equal(press(scene, "\r"), is_one_line ? REACTION_SUBMIT : REACTION_NONE);
+        if (is_one_line)
+            assert_string_equal(scene->ui.request.text, command);
+        press(scene, "\033");
+    }
+}
+
+TEST(a_text_is_taken_whole_up_to_the_size_of_its_field)
+{
+    static const struct {
+        const char *keys;
+        int most;
+    } prompts[] = {{"S", UI_INPUT_BYTES - 1}, {"s\x15", UI_INPUT_BYTES - 1}, {"m", EVENT_TEXT_BYTES - 1}};
+    for (size_t i = 0; i < LENGTH(prompts); i++) {
+        char *text = hive_format("%0*d", prompts[i].most + 1, 7);
+        press(scene, prompts[i].keys);
+        paste(scene, text);
+        expect_refusal(scene, "is too long");
+        press(scene, prompts[i].keys);
+        press(scene, text);
+        expect_refusal(scene, "is too long");
+        press(scene, prompts[i].keys);
+        paste(scene, text + 1);
+        assert_int_not_equal(press(scene, "\r"), REACTION_NONE);
+        assert_string_equal(scene->ui.request.text, text + 1);
+        free(text);
+    }
+}
+
+TEST(a_refusal_lasts_until_the_whole_text_is_erased)
+{
+    press(scene, "S");
+    paste(scene, "rm -f old\rcat keep");
+    assert_int_equal(press(scene, "\177p\r"), REACTION_NONE);
+    assert_shows(scene, "has several lines");
+    assert_int_equal(press(scene, "\002\025ls\r"), REACTION_SUBMIT); /* Ctrl-U, with the cursor inside */
+    assert_string_equal(scene->ui.request.text, "ls");
+}
+
+TEST(bytes_that_could_not_be_decoded_are_refused)
+{
+    press(scene, "S");
+    input_paste(&scene->ui, &scene->model, "rm gr\ufffdn");
+    expect_refusal(scene, "invalid bytes");
+}
+
+TEST(a_search_takes_any_paste)
+{
+    press(scene, "/");
+    paste(scene, " q2\rfollower\t\r");
+    assert_string_equal(scene->ui.top->text, "q2 follower");
+    expect_mode(scene, "\r", NO_OVERLAY);
+}
