@@ -1,16 +1,38 @@
-"""The first part of the tutorial, key by key, in one terminal of 80x24."""
+"""The tutorial from its first key to its last, in one terminal of 80x24."""
 
 import os
 import re
 
-from cluster import ROOT, hive
+from cluster import ROOT
 from launched import LAUNCHER
 
 
-def keys_of_the_tutorial():
+def read_part(number):
     with open(os.path.join(ROOT, "docs", "tutorial.md"), encoding="utf-8") as file:
-        text = " ".join(file.read().split("## Part 2")[0].split())
+        return file.read().split("## Part ")[number]
+
+
+def keys_of_the_tutorial():
+    text = " ".join(read_part(1).split())
     return [key for keys in re.findall(r"[Pp]ress `(.)`(?: and `(.)`)?", text) for key in keys if key]
+
+
+def follow_second_part(terminal):
+    *commands, stop = re.findall(r"^\$ (.*)", read_part(2), re.MULTILINE)
+    terminal.await_prompt()
+    terminal.run(f"PATH={os.path.dirname(LAUNCHER)}:$PATH")
+    for command in commands:
+        screen = terminal.run(command)
+        assert re.search(r"end-\d+-0", screen), screen
+    terminal.start()
+    screen = terminal.await_text("(?s)ELECTION.*nap has moved from d1").string
+    assert "CLIENT" not in screen, screen
+    drone, index = terminal.await_text(r"decided: nap goes to (d\d) \(log entry (\d+)").groups()
+    terminal.press("r")
+    terminal.await_text(rf"(?s)d1 is lost .* {index} +t\d+ +nap goes to {drone} +committed.* nap runs on {drone}")
+    terminal.press("q", "q")
+    terminal.await_prompt()
+    assert "has ended" in terminal.run(stop)
 
 
 def test_the_keys_of_the_tutorial_do_what_it_says(state, open_terminal):
@@ -41,7 +63,7 @@ def test_the_keys_of_the_tutorial_do_what_it_says(state, open_terminal):
     terminal.type(f"{LAUNCHER} --top --election-timeout {state.election}\n")
     terminal.await_text("Try it: press K")
     terminal.type("?")
-    for key in set(keys) - {"y", "d"}:  # answers, which their questions show
+    for key in {*keys, "S"} - {"y", "d"}:  # answers, which their questions show
         terminal.await_text(f"^ {re.escape(key)} ")
     terminal.type("q")
     press("E", "WRITE x=1: committed", "answers the client: success")
@@ -89,11 +111,14 @@ def test_the_keys_of_the_tutorial_do_what_it_says(state, open_terminal):
     press("W", "normal speed")
     press("v", "QUEENS 5/5")
     press("O", r"CLIENT +[1-9]\d* writes/s")
+    terminal.resize(119, 24)  # the line has room for its key then
+    press("O", "CLIENT .* O stop load")
+    terminal.resize(80, 24)
+    press("O", r"(?s)\A(?!.*CLIENT).*q quit")
     press("[", "FROZEN")
     terminal.rewind_until(f"{name} pre-vote")
     press("0", "LIVE")
     press("q", "keep it running")
     press("d", "runs in the background")
     assert not keys
-    assert hive("put", "greeting", "hello", environment=state.environment).returncode == 0
-    state.end_background()
+    follow_second_part(terminal)
