@@ -89,7 +89,7 @@ static const struct hive_command verbs[] = {
          "the folder of the Go lab of MIT's 6.5840 or 6.824. The "
          "page your-raft.md of the manual lists the scenarios.\n\nExit status 0: none failed. 7: a rule was "
          "broken. 1: a replica crashed, or there was no progress. 8, only with --strict: a scenario was not "
-         "tested, or a snapshot moved a lab's service backwards.",
+         "tested, or a lab got any warning of a breach: about terms, timers, commits or an old snapshot.",
      .options = check_options,
      .arguments_min = 1,
      .arguments_max = -1,

@@ -63,7 +63,7 @@ struct check {
     bool is_json, has_no_snapshots;
 
     struct hive_buffer command;
-    /* The directory of the check. It has a subdirectory for each scenario that runs or has failed. */
+    /* The directory of the check. It has a subdirectory for each scenario that runs or has left evidence. */
     char *directory;
     struct check_report report;
     char progress[PROGRESS_COLUMNS + 1];
@@ -99,7 +99,8 @@ const struct hive_option check_options[] = {
     {"junit", 0, HIVE_OPTION_STRING, AT(junit), .argument = "FILE", .completion = "file",
      .help = "Also write the report as JUnit XML"},
     {"artifacts", 0, HIVE_OPTION_STRING, AT(artifacts), .argument = "DIR", .completion = "directory",
-     .help = "Keep the logs and recordings of failures here; default: $XDG_STATE_HOME/hive-runs"},
+     .help =
+         "Keep the logs and recordings of failures and breaches here; default: $XDG_STATE_HOME/hive-runs"},
     {0},
 };
 

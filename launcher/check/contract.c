@@ -47,12 +47,25 @@ const struct minor_clause minor_clauses[] = {
                           "command that waits for the next one", &rule_of_commits},
 };
 
+/* This clause takes the place of MINOR_LOST_TERM's if no restart explains the lower term. */
+static const struct minor_clause clause_of_rising_terms = {"The paper requires that a term never falls",
+                                                           "term that falls", &rule_of_stored_votes};
+
+static void warn_of_clause(struct trial *trial, enum minor_breach kind, const struct minor_clause *clause,
+                           unsigned replicas, char *text)
+{
+    struct minor_finding *finding = &trial->contract.minor_breaches[kind];
+    if (!finding->text && !trial_is_over(trial)) {
+        trial_draw(trial, STEP_WRONG, replicas, 0, "%s: WARNING", trial_names(replicas).text);
+        *finding = (struct minor_finding){hive_format("%s, at %s", text, trial_peers(trial, replicas).text),
+                                          clause, trial_now_us(trial)};
+    }
+    free(text);
+}
+
 void contract_warn(struct trial *trial, enum minor_breach kind, unsigned replicas, char *text)
 {
-    char **message = &trial->contract.minor_breaches[kind];
-    if (!*message && !trial_is_over(trial))
-        *message = hive_format("%s, at %s", text, trial_peers(trial, replicas).text);
-    free(text);
+    warn_of_clause(trial, kind, &minor_clauses[kind], replicas, text);
 }
 
 /* Records that `replicas` have breached the clause. Call it before trial_give_up, after which no step is
@@ -124,13 +137,17 @@ static void compare_terms(struct trial *trial, int from)
     int64_t term = (int64_t)network_replica(trial->network, from).term;
     int64_t sent = (int64_t)trial->traffic.senders[from].highest_term;
     int64_t *reported = &trial->contract.highest_terms[from];
+    const struct minor_clause *clause =
+        trial->contract.restarting & ONLY(from) ? &minor_clauses[MINOR_LOST_TERM] : &clause_of_rising_terms;
     if (term < sent && term < *reported)
-        contract_warn(trial, MINOR_LOST_TERM, ONLY(from),
-                      hive_format("GetState reported term %" PRId64 " after a message of term %" PRId64
-                                  " had been sent",
-                                  term, sent));
-    if (term > *reported)
+        warn_of_clause(trial, MINOR_LOST_TERM, clause, ONLY(from),
+                       hive_format("GetState reported term %" PRId64 " after a message of term %" PRId64
+                                   " had been sent",
+                                   term, sent));
+    if (term >= *reported) {
         *reported = term;
+        trial->contract.restarting &= ~ONLY(from);
+    }
 }
 
 void contract_on_status(void *context, int from, const cJSON *status)
@@ -146,6 +163,11 @@ void contract_on_status(void *context, int from, const cJSON *status)
     if (strcmp(event, "accepted") == 0) {
         hive_json_int(status, "id", contract->accepted_id, INT32_MAX, &contract->accepted_id, NULL);
         hive_json_int(status, "index", 1, INDEX_MAX, &contract->started_indexes[from], NULL);
+    }
+    if (strcmp(event, "snapshot-each") == 0) {
+        if (!contract->snapshot_indexes[from])
+            trial_draw(trial, STEP_SNAPSHOTS, ONLY(from), 0, "r%d: a snapshot after every entry", from + 1);
+        hive_json_int(status, "index", 1, INDEX_MAX, &contract->snapshot_indexes[from], NULL);
     }
     contract->has_saved |= strcmp(event, "saved") == 0;
     contract->ignores_snapshots |= strcmp(event, "no-snapshot") == 0;
@@ -176,7 +198,7 @@ void contract_finish(struct contract *contract)
     free(contract->entries);
     free(contract->fields);
     for (enum minor_breach kind = 0; kind < MINOR_BREACHES; kind++)
-        free(contract->minor_breaches[kind]);
+        free(contract->minor_breaches[kind].text);
     free(contract->waits);
 }
 

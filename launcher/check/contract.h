@@ -20,10 +20,17 @@ enum minor_breach {
 };
 
 struct minor_clause {
-    /* The sentence that ends the warning, and the words for the last line of a strict check. */
+    /* The sentence that ends the warning, and the name of the breach in a summary. */
     const char *text, *subject;
     /* The rule of Raft that the breach makes suspect, or NULL. */
     const struct rule *rule;
+};
+
+/* A minor breach that was observed. `text` describes it, and is owned. */
+struct minor_finding {
+    char *text;
+    const struct minor_clause *clause;
+    int64_t at_us;
 };
 
 extern const struct minor_clause minor_clauses[MINOR_BREACHES];
@@ -42,13 +49,17 @@ struct contract {
     int64_t accepted_id;
     /* By peer: the index that Start has returned last, and the highest term that GetState has reported. */
     int64_t started_indexes[REPLICAS], highest_terms[REPLICAS];
+    /* The peers that were killed, and have not reported their highest term again. */
+    unsigned restarting;
+    /* By peer: the index of the last call of Snapshot under the order "all-snapshots", or 0. */
+    int64_t snapshot_indexes[REPLICAS];
     /* The applied entries, by their index in the log. */
     struct applied_entry *entries;
     size_t entry_count;
     /* A message that names the fields of RPCs that are in lower case, or NULL. */
     char *fields;
-    /* For each kind of minor breach, a message that describes the first one, or NULL. */
-    char *minor_breaches[MINOR_BREACHES];
+    /* The first minor breach of each kind; zeroed if there was none. */
+    struct minor_finding minor_breaches[MINOR_BREACHES];
 
     /* The clause whose breach has ended the trial, or NULL. `is_stall` says that the clause requires
      * progress, and not safety. */

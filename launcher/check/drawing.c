@@ -124,7 +124,7 @@ static void draw_step(struct drawing *drawing, int64_t at_us, const struct trial
         [STEP_LINKS] = LANES_SIGN_CUT,     [STEP_KILLED] = LANES_SIGN_DOWN,
         [STEP_STARTED] = LANES_SIGN_DOT,   [STEP_CANDIDATE] = LANES_SIGN_CANDIDATE,
         [STEP_LEADER] = LANES_SIGN_LEADER, [STEP_LATE] = LANES_SIGN_DOT,
-        [STEP_WRONG] = LANES_SIGN_NO};
+        [STEP_WRONG] = LANES_SIGN_NO,      [STEP_SNAPSHOTS] = LANES_SIGN_DOT};
     struct lanes_row *row = lanes_add(&drawing->lanes, at_us, LANES_PLAIN, "%s", step->text);
     unsigned marked = step->replicas;
     if (step->kind == STEP_LINKS) {
@@ -206,15 +206,20 @@ static bool is_detail(const struct event *event)
 }
 
 /* Removes up to `most` rows from the drawing, and returns how many it has removed. Steps and messages between
- * replicas go before requests and replies. The drawing must have one row for each event. */
+ * replicas go before requests and replies, and the second part of a scenario stays whole. The drawing must
+ * have one row for each event. */
 static int omit_rows(struct drawing *drawing, int most)
 {
     struct lanes *lanes = &drawing->lanes;
-    int omitted = 0, kept = 0, others = most;
-    for (int i = 0; i < lanes->row_count - ROWS_MIN; i++)
-        others -= is_detail(&drawing->events[i]);
+    int omitted = 0, kept = 0, others = most, end = 0;
+    for (; end < lanes->row_count - ROWS_MIN; end++) {
+        const struct event *event = &drawing->events[end];
+        if (event->step && event->step->kind == STEP_ENDING)
+            break;
+        others -= is_detail(event);
+    }
     for (int i = 0; i < lanes->row_count; i++) {
-        bool may_go = omitted < most && i < lanes->row_count - ROWS_MIN;
+        bool may_go = omitted < most && i < end;
         if (may_go && (is_detail(&drawing->events[i]) || others-- > 0))
             omitted++;
         else

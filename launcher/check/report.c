@@ -59,20 +59,23 @@ static int count_errors(const struct check_report *report)
     return count_of(report, VERDICT_CRASHED) + count_of(report, VERDICT_NO_PROGRESS);
 }
 
-/* Returns the kind of the first minor breach that the report warns of, or MINOR_BREACHES if there is none. */
-static int first_breach(const struct check_report *report)
+/* Returns the verdict that explains the report's warning of this kind, or NULL if that is no minor breach. */
+static const struct verdict *breach_of(const struct check_report *report, enum warning_kind kind)
 {
-    int kind = 0;
-    while (kind < MINOR_BREACHES && !report->warnings[WARNING_BREACH + kind])
-        kind++;
-    return kind;
+    bool is_breach = kind >= WARNING_BREACH && kind < WARNING_BREACH + MINOR_BREACHES;
+    for (size_t i = 0; i < report->count && is_breach; i++)
+        if (report->verdicts[i].breaches[kind - WARNING_BREACH])
+            return report->verdicts[i].breaches[kind - WARNING_BREACH];
+    return NULL;
 }
 
-/* Returns the warning that fails the check, or NULL if there is none. */
-static const char *fatal_warning(const struct check_report *report)
+/* Returns the minor breach that fails the check, or NULL if there is none. */
+static const struct verdict *fatal_warning(const struct check_report *report)
 {
-    int kind = first_breach(report);
-    return report->is_strict && kind < MINOR_BREACHES ? report->warnings[WARNING_BREACH + kind] : NULL;
+    for (enum warning_kind kind = 0; kind < WARNING_KINDS && report->is_strict; kind++)
+        if (breach_of(report, kind))
+            return breach_of(report, kind);
+    return NULL;
 }
 
 enum hive_exit check_report_status(const struct check_report *report)
@@ -141,12 +144,16 @@ static enum coverage coverage_of(const struct check_report *report, const struct
 void check_report_line(const struct verdict *verdict, struct hive_buffer *text)
 {
     hive_buffer_format(text, "%-16s %-11s ", verdict->scenario->name, kinds[verdict->kind].text);
+    const char *summary = verdict->ending_text ? "in part 2" : verdict->scenario->summary;
     if (verdict->kind == VERDICT_SKIPPED)
         hive_buffer_format(text, "%7s%s\n", "", verdict->reason);
     else
         hive_buffer_format(text, "%4.1fs  %s\n", (double)verdict->duration_ms / 1000,
-                           verdict->kind == VERDICT_NOT_TESTED ? verdict->reason
-                                                               : verdict->scenario->summary);
+                           verdict->kind == VERDICT_NOT_TESTED ? verdict->reason : summary);
+    for (int kind = 0; kind < MINOR_BREACHES; kind++)
+        if (verdict->breaches[kind])
+            hive_buffer_format(text, "%17swith a warning: a %s\n", "",
+                               verdict->breaches[kind]->clause->subject);
 }
 
 /* Appends `lines`, escaped and indented, with `label` before the first line. A long line is broken at the
@@ -195,13 +202,17 @@ static void describe_start(struct hive_buffer *text, const char *label, const ch
 static bool explain(const struct check_report *report, const struct verdict *verdict, int omitted,
                     struct hive_buffer *text)
 {
-    hive_buffer_format(text, "%s: ", verdict->scenario->name);
     const char *heading = verdict->heading ? verdict->heading : verdict->reason;
-    hive_terminal_escape(text, heading, strlen(heading));
-    hive_buffer_append_text(text, "\n");
+    if (!verdict->clause) { /* the heading of a minor breach is its warning */
+        hive_buffer_format(text, "%s: ", verdict->scenario->name);
+        hive_terminal_escape(text, heading, strlen(heading));
+        hive_buffer_append_text(text, "\n");
+    }
     if (!verdict->is_slip)
         omitted -= drawing_append(verdict, report->settings, report->has_unicode, omitted, text);
     describe_part(text, "result", verdict->heading ? verdict->reason : NULL, RULE_COLUMNS);
+    describe_part(text, "part 2", verdict->ending_text, RULE_COLUMNS);
+    describe_part(text, "snapshots", verdict->snapshots, RULE_COLUMNS);
     describe_part(text, "message", verdict->quote, SIZE_MAX);
     describe_part(text, "seen", verdict->seen, SIZE_MAX);
     describe_start(text, "waiting", verdict->waits, &omitted);
@@ -305,6 +316,8 @@ static void describe_warnings(const struct check_report *report, struct hive_buf
         if (report->warnings[kind])
             hive_buffer_append_text(text, "\n");
         describe_part(text, "warning", report->warnings[kind], RULE_COLUMNS);
+        if (breach_of(report, kind))
+            explain_briefly(report, breach_of(report, kind), text);
     }
 }
 
@@ -326,7 +339,7 @@ void check_report_text(const struct check_report *report, struct hive_buffer *te
         if (!kind || count_of(report, kind))
             hive_buffer_format(text, "%s%d %s", kind ? ", " : "\n", count_of(report, kind), kinds[kind].text);
     if (fatal_warning(report))
-        hive_buffer_format(text, "; --strict allows no %s", minor_clauses[first_breach(report)].subject);
+        hive_buffer_format(text, "; --strict allows no %s", fatal_warning(report)->clause->subject);
     hive_buffer_append_text(text, report->is_finished ? "\n" : "; " UNFINISHED "\n");
 }
 
@@ -367,7 +380,8 @@ static void add_failure(struct hive_buffer *json, const struct verdict *verdict)
     }
     hive_buffer_append_text(json, "],\"faults\":[");
     for (size_t i = 0, count = 0; i < verdict->step_count; i++) {
-        if (verdict->steps[i].kind == STEP_LEADER || verdict->steps[i].kind == STEP_WRONG)
+        enum step_kind kind = verdict->steps[i].kind;
+        if (kind == STEP_LEADER || kind == STEP_WRONG || kind == STEP_ENDING || kind == STEP_SNAPSHOTS)
             continue;
         hive_buffer_format(json, "%s{\"at_ms\":%.3f", count++ ? "," : "",
                            (double)verdict->steps[i].at_us / 1000);
@@ -390,6 +404,8 @@ static void add_failure(struct hive_buffer *json, const struct verdict *verdict)
     add_string(json, "section", rule.section ? rule.section : none);
     add_string(json, "lesson", rule.lesson ? rule.lesson : none);
     add_string(json, "contradicted", verdict->rule ? verdict->rule->text : NULL);
+    add_string(json, "second_part", verdict->ending_text);
+    add_string(json, "snapshots", verdict->snapshots);
     add_string(json, "waiting", verdict->waits);
     add_string(json, "message", verdict->quote);
     add_string(json, "seen", verdict->seen);
@@ -411,6 +427,16 @@ void check_report_json(const struct check_report *report, struct hive_buffer *js
         if (report->warnings[kind]) {
             hive_buffer_append_text(json, count++ ? "," : "");
             hive_json_append_string(json, report->warnings[kind], strlen(report->warnings[kind]));
+        }
+    }
+    hive_buffer_append_text(json, "],\"breaches\":[");
+    for (unsigned kind = 0, count = 0; kind < WARNING_KINDS; kind++) {
+        const struct verdict *breach = breach_of(report, kind);
+        if (breach) {
+            hive_buffer_format(json, "%s{\"name\":\"%s\"", count++ ? "," : "", breach->scenario->name);
+            add_string(json, "reason", breach->reason);
+            add_failure(json, breach);
+            hive_buffer_append_text(json, "}");
         }
     }
     hive_buffer_append_text(json, "],\"scenarios\":[");
@@ -480,7 +506,7 @@ void check_report_junit(const struct check_report *report, struct hive_buffer *x
 {
     int untested = count_of(report, VERDICT_NOT_TESTED), strict_errors = report->is_strict ? untested : 0;
     /* An error that belongs to no scenario gets a test case of its own. */
-    const char *own_error = fatal_warning(report);
+    const char *own_error = fatal_warning(report) ? fatal_warning(report)->reason : NULL;
     if (!report->is_finished && check_report_status(report) == HIVE_EXIT_OK)
         own_error = UNFINISHED;
     int own_errors = own_error != NULL;

@@ -28,7 +28,8 @@ struct check_report {
 void check_report_warn(struct check_report *report, enum warning_kind kind, const char *text);
 void check_report_finish(struct check_report *report);
 
-/* Appends one line to `text` with the name of the verdict's scenario, its result and its duration. */
+/* Appends one line to `text` with the name of the verdict's scenario, its result and its duration. Each minor
+ * breach of the run gets a further line. */
 void check_report_line(const struct verdict *verdict, struct hive_buffer *text);
 /* Appends the summary that follows the lines of the scenarios: the rules that were tested, the warnings, an
  * explanation of each kind of failure with the first failure last, and the totals. */

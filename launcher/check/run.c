@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "check/clients.h"
 #include "check/slips.h"
@@ -29,11 +30,10 @@ void run_read_step(const struct run *run, char step[TRIAL_TEXT])
     pthread_mutex_unlock(&steps_lock);
 }
 
-/* Saves the recording of a failed trial. Gives the verdict the paths of the logs and the recording, and the
- * commands that repeat and replay the failure. */
-static void keep_evidence(struct run *run, struct trial *trial)
+/* Saves the recording of a trial with a failure or a minor breach. Gives its verdict the paths of the logs
+ * and the recording, and the commands that repeat and replay the trial. */
+static void keep_evidence(const struct run *run, struct trial *trial, struct verdict *verdict)
 {
-    struct verdict *verdict = &run->verdict;
     struct hive_error error;
     struct hive_buffer watch = {0};
     char *recording = hive_format("%s/" RECORDING_NAME, trial->config.directory);
@@ -52,15 +52,29 @@ static void keep_evidence(struct run *run, struct trial *trial)
     verdict->watch = hive_buffer_take(&watch);
 }
 
-/* Replaces the run's verdict with that of the trial, but keeps the warnings of earlier attempts. */
-static void judge(struct run *run, struct trial *trial)
+/* Replaces the run's verdict with that of the trial, but keeps the warnings of earlier attempts. Returns true
+ * if the trial has left evidence of a failure or a minor breach in its directory. */
+static bool judge(struct run *run, struct trial *trial)
 {
     struct verdict earlier = run->verdict;
     verdict_init(&run->verdict, run->scenario, trial);
     for (enum warning_kind kind = 0; kind < WARNING_KINDS; kind++)
         if (!run->verdict.warnings[kind] && earlier.warnings[kind])
             run->verdict.warnings[kind] = hive_strdup(earlier.warnings[kind]);
+    bool has_evidence = verdict_is_failure(&run->verdict);
+    if (has_evidence)
+        keep_evidence(run, trial, &run->verdict);
+    for (int kind = 0; kind < MINOR_BREACHES; kind++) {
+        if (run->verdict.breaches[kind]) {
+            keep_evidence(run, trial, run->verdict.breaches[kind]);
+            has_evidence = true;
+        } else {
+            run->verdict.breaches[kind] = earlier.breaches[kind];
+            earlier.breaches[kind] = NULL;
+        }
+    }
     verdict_finish(&earlier);
+    return has_evidence;
 }
 
 /* Runs one trial of the scenario, and stores its verdict in `run`. Returns true if the situation did not
@@ -69,22 +83,26 @@ static bool attempt(struct run *run)
 {
     struct trial trial;
     struct verdict *verdict = &run->verdict;
-    bool has_missed = false;
-    char *data = hive_format("%s/data", run->directory);
-    run->result = trial_init(&trial, &run->settings, run->directory, clients_on_reply, &run->error);
+    bool has_missed = false, has_evidence = false;
+    /* If an earlier attempt has left its evidence in the run's directory, this one gets a subdirectory. */
+    char *directory =
+        access(run->directory, F_OK) == 0
+            ? hive_format("%s/%s-%d", run->directory, run->scenario->name, run->settings.attempt + 1)
+            : hive_strdup(run->directory);
+    char *data = hive_format("%s/data", directory);
+    run->result = trial_init(&trial, &run->settings, directory, clients_on_reply, &run->error);
     if (!run->result) {
         scenario_run(run->scenario, &trial);
-        judge(run, &trial);
-        if (verdict_is_failure(verdict))
-            keep_evidence(run, &trial);
+        has_evidence = judge(run, &trial);
         has_missed = verdict->kind == VERDICT_NOT_TESTED && !trial.is_miss_final && !verdict->was_stopped;
         run->settings.left_ms = trial.left_ms;
         trial_finish(&trial);
     }
-    hive_file_remove_tree(verdict_is_failure(verdict) ? data : run->directory, NULL);
+    hive_file_remove_tree(has_evidence ? data : directory, NULL);
     if (verdict_is_failure(verdict) && !verdict->acknowledged && run->is_first && !run->settings.is_lab)
         slips_try_options(verdict, &run->settings, data);
     free(data);
+    free(directory);
     return has_missed;
 }
 

@@ -1,5 +1,5 @@
 /* A run is a scenario with one seed, on a thread of its own. It repeats trials until the scenario's situation
- * has arisen, and keeps the logs and the recording of a failure. */
+ * has arisen, and keeps the logs and the recording of a failure or a minor breach. */
 #ifndef CHECK_RUN_H
 #define CHECK_RUN_H
 

@@ -42,7 +42,7 @@ static void end_early(struct plan *plan, const char *reason)
 static void skip(struct plan *plan, size_t index)
 {
     struct run *run = &plan->runs->items[index];
-    verdict_finish(&run->verdict);
+    run_discard(run);
     verdict_skip(&run->verdict, run->scenario, run->settings.seed, plan->runs->report->ending);
     plan->slots[index].phase = DONE;
     plan->runs->report->is_finished = false;

@@ -7,21 +7,26 @@
 
 const struct scenario scenarios[] = {
     {"no-faults", "clients use all replicas", script_no_faults, .rule = &rule_of_reads,
-     .ending = ending_lone_command},
+     .ending = ending_lone_command, .ending_text = "The leader gets one command, and no other one follows."},
     {"answers", "a missing key, and the form of replies", script_answers, .rule = &rule_of_outcomes,
      .judges_types = true, .lab = LAB_SKIPS},
     {"cas", "several cas expect the same value", script_cas, .rule = &rule_of_cas, .needs_cas = true,
      .lab = LAB_SKIPS},
     {"leader-killed", "two leaders are killed in turn", script_leader_killed, .rule = &rule_of_safety,
-     .other_rule = &rule_of_elections, .ending = ending_candidate_timer},
+     .other_rule = &rule_of_elections, .ending = ending_candidate_timer,
+     .ending_text = "All links are cut, so that every election fails."},
     {"deposed-read", "a get at a leader that was replaced", script_deposed_read, .rule = &rule_of_reads,
      .lab = LAB_SKIPS},
     {"deposed-append", "entries from a leader that was replaced", script_deposed_append,
      .rule = &rule_of_terms, .lab = LAB_WHOLE_LOG},
     {"isolated-write", "a put at a leader in the minority", script_isolated_write, .rule = &rule_of_conflicts,
-     .other_rule = &rule_of_commits, .ending = ending_append_after_reply},
+     .other_rule = &rule_of_commits, .ending = ending_append_after_reply,
+     .ending_text = "A rejection deposes a leader, which must then send no append. Later, a new leader must "
+                    "find where its log matches those of that peer and of a follower that was cut off."},
     {"stale-follower", "a follower that lacks puts tries to lead", script_stale_follower,
-     .rule = &rule_of_logs, .lab = LAB_WHOLE_LOG, .ending = ending_vote_after_snapshot},
+     .rule = &rule_of_logs, .lab = LAB_WHOLE_LOG, .ending = ending_vote_after_snapshot,
+     .ending_text = "A candidate that lacks the last put keeps asking two voters. They must refuse by the "
+                    "term and index of their last entry, and time out although they adopt its new terms."},
     {"longer-log", "a longer, but older log tries to lead", script_longer_log, .rule = &rule_of_last_terms,
      .lab = LAB_WHOLE_LOG},
     {"divergent-log", "a log of another term is repaired and read", script_divergent_log,
@@ -29,7 +34,9 @@ const struct scenario scenarios[] = {
     {"misled-follower", "a follower of the minority leads later", script_misled_follower,
      .rule = &rule_of_conflicts},
     {"repaired-voter", "a repaired log decides an election", script_repaired_voter, .rule = &rule_of_tails,
-     .lab = LAB_WHOLE_LOG, .ending = ending_conflict_of_later_term},
+     .lab = LAB_WHOLE_LOG, .ending = ending_conflict_of_later_term,
+     .ending_text = "Two leaders in turn get a put while cut off. The first is elected again, and its "
+                    "entry must replace the other one, although that has a later term."},
     {"figure-8", "an old entry reaches a majority late", script_figure_8, .rule = &rule_of_own_term,
      .lab = LAB_WHOLE_LOG},
     {"killed-after-ok", "the leader is killed right after its ok", script_killed_after_ok,
@@ -46,14 +53,18 @@ const struct scenario scenarios[] = {
     {"duplicate-votes", "votes are repeated in a minority", script_duplicate_votes, .rule = &rule_of_votes,
      .lab = LAB_WHOLE_LOG},
     {"two-candidates", "two candidates ask the same voters", script_two_candidates, .rule = &rule_of_votes,
-     .ending = ending_term_of_reply},
+     .ending = ending_term_of_reply,
+     .ending_text = "Only the replies to its own appends show a replaced leader the new term."},
     {"own-vote", "a candidate is asked for its vote", script_own_vote, .rule = &rule_of_votes,
-     .ending = ending_old_requests},
+     .ending = ending_old_requests,
+     .ending_text = "A candidate gets no replies in two elections. Then two followers without a leader keep "
+                    "getting an append and a vote request of earlier terms."},
     {"backlog", "a follower is up to 1000 puts behind", script_backlog, .rule = &rule_of_repair},
     {"restart", "all replicas are killed and started again", script_restart, .rule = &rule_of_storage,
      .needs_state = true},
     {"restarted-log", "a restart with an uncommitted entry", script_restarted_log, .rule = &rule_of_loading,
-     .needs_state = true, .ending = ending_restart_in_election},
+     .needs_state = true, .ending = ending_restart_in_election,
+     .ending_text = "Two voters must adopt a candidate's term, but refuse its log. All three then restart."},
     {"restarted-voters", "voters restart between two candidates", script_restarted_voters,
      .rule = &rule_of_stored_votes, .needs_state = true},
     {"random", "faults chosen by the seed", script_random, .rule = &rule_of_safety},
@@ -83,6 +94,7 @@ void scenario_run(const struct scenario *scenario, struct trial *trial)
     clients_require_all(trial, GET, ALL);
     contract_require_agreement(trial, 0);
     if (scenario->ending && trial->settings->is_lab && !trial->missed && !trial_is_over(trial)) {
+        trial_draw(trial, STEP_ENDING, 0, 0, "part 2 begins");
         scenario->ending(trial);
         move_heal(trial);
         contract_require_agreement(trial, 0);

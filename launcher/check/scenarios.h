@@ -17,6 +17,8 @@ struct scenario {
     enum { LAB_RUNS, LAB_SKIPS, LAB_WHOLE_LOG } lab;
     /* A second part for a lab, which follows if the first one has passed; or NULL. See endings.h. */
     void (*ending)(struct trial *trial);
+    /* What happens in the second part, for the explanation of a failure or a warning. */
+    const char *ending_text;
     /* A reply of a wrong form fails this scenario. Other scenarios go on, so that one slip does not hide
      * their results. */
     bool judges_types;

@@ -310,6 +310,7 @@ void trial_kill(struct trial *trial, unsigned replicas)
         if (replicas & ONLY(i)) {
             network_kill(trial->network, i);
             trial->alive &= ~ONLY(i);
+            trial->contract.restarting |= ONLY(i);
         }
     }
     apply_links(trial);

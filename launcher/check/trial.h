@@ -69,7 +69,9 @@ enum step_kind {
     STEP_CANDIDATE,
     STEP_LEADER,
     STEP_LATE,
-    STEP_WRONG
+    STEP_WRONG,
+    STEP_ENDING,   /* the second part of the scenario begins */
+    STEP_SNAPSHOTS /* a peer begins to get a call of Snapshot after every entry */
 };
 
 struct trial_step {

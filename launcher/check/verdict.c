@@ -169,6 +169,38 @@ static char *describe_rivals(const struct trial *trial)
                        trial_names(ONLY(leaders[0]) | ONLY(leaders[1])).text);
 }
 
+/* Gives the verdict the steps up to its time, and what they show about the second part and about
+ * snapshots. */
+static void add_steps(struct verdict *verdict, const struct trial *trial)
+{
+    struct hive_buffer snapshots = {0};
+    /* Step 0 is the start. */
+    for (size_t i = 1; i < trial->step_count && trial->steps[i].at_us <= verdict->at_us; i++) {
+        const struct trial_step *step = &trial->steps[i];
+        verdict->steps[verdict->step_count++] = *step;
+        if (step->kind == STEP_ENDING)
+            verdict->ending_text = verdict->scenario->ending_text;
+        if (step->kind == STEP_SNAPSHOTS && verdict_is_failure(verdict))
+            hive_buffer_format(
+                &snapshots, "r%d got a call of Snapshot after every entry, up to index %" PRId64 "\n",
+                FIRST_OF(step->replicas) + 1, trial->contract.snapshot_indexes[FIRST_OF(step->replicas)]);
+    }
+    verdict->snapshots = snapshots.data;
+}
+
+/* Adds the warning for the trial's minor breach of this kind, and the verdict that explains the breach. */
+static void add_breach(struct verdict *verdict, const struct trial *trial, int kind)
+{
+    const struct minor_finding *finding = &trial->contract.minor_breaches[kind];
+    struct verdict *breach = hive_calloc(1, sizeof *breach);
+    *breach = (struct verdict){verdict->scenario, .clause = finding->clause, .at_us = finding->at_us};
+    breach->reason =
+        hive_format("in %s, %s. %s", verdict->scenario->name, finding->text, finding->clause->text);
+    add_steps(breach, trial);
+    verdict->breaches[kind] = breach;
+    verdict->warnings[WARNING_BREACH + kind] = hive_strdup(breach->reason);
+}
+
 static void add_warnings(struct verdict *verdict, const struct trial *trial)
 {
     char **warnings = verdict->warnings;
@@ -191,10 +223,8 @@ static void add_warnings(struct verdict *verdict, const struct trial *trial)
         warnings[WARNING_SNAPSHOTS] =
             hive_strdup("Snapshot was called, but saved no snapshot, so part D of the lab was not tested");
     for (int kind = 0; kind < MINOR_BREACHES; kind++)
-        if (trial->contract.minor_breaches[kind])
-            warnings[WARNING_BREACH + kind] =
-                hive_format("in %s, %s. %s", verdict->scenario->name, trial->contract.minor_breaches[kind],
-                            minor_clauses[kind].text);
+        if (trial->contract.minor_breaches[kind].text)
+            add_breach(verdict, trial, kind);
     if (*trial->slowness)
         warnings[WARNING_PACE] = hive_format("in %s, %s", verdict->scenario->name, trial->slowness);
 }
@@ -319,9 +349,7 @@ void verdict_init(struct verdict *verdict, const struct scenario *scenario, stru
         return;
     if (verdict->kind == VERDICT_NO_PROGRESS && trial->culprit == REPLICA_NONE)
         verdict->seen = describe_tally(&trial->traffic.tally);
-    for (size_t i = 1; i < trial->step_count && trial->steps[i].at_us <= verdict->at_us;
-         i++) /* step 0 is the start */
-        verdict->steps[verdict->step_count++] = trial->steps[i];
+    add_steps(verdict, trial);
     add_hints(verdict, trial);
     if (trial->settings->is_lab)
         explain_lab(verdict, trial);
@@ -366,6 +394,12 @@ void verdict_finish(struct verdict *verdict)
     hive_strings_finish(&verdict->hints);
     for (enum warning_kind kind = 0; kind < WARNING_KINDS; kind++)
         free(verdict->warnings[kind]);
+    for (int kind = 0; kind < MINOR_BREACHES; kind++) {
+        if (verdict->breaches[kind])
+            verdict_finish(verdict->breaches[kind]);
+        free(verdict->breaches[kind]);
+    }
+    free(verdict->snapshots);
     free(verdict->reason);
     free(verdict->quote);
     free(verdict->seen);

@@ -44,6 +44,10 @@ struct verdict {
     enum verdict_kind kind;
     int64_t seed, duration_ms, acknowledged;
     char *reason, *warnings[WARNING_KINDS];
+    /* For each minor breach among the warnings, a verdict of its own that explains the breach like a failure;
+     * or NULL. They are owned, and only they have a `clause`. */
+    struct verdict *breaches[MINOR_BREACHES];
+    const struct minor_clause *clause;
     /* Whether the trial was ended from outside, and whether a replica may have ended for a lack of memory or
      * a port. */
     bool was_stopped, may_lack_resources;
@@ -54,6 +58,10 @@ struct verdict {
     struct verdict_op ops[CONTRADICTION_OPS];
     struct trial_step steps[TRIAL_STEPS];
     size_t op_count, step_count;
+    /* The scenario's `ending_text` if its second part had begun. It is not owned. */
+    const char *ending_text;
+    /* A line for each peer of a lab that got a call of Snapshot after every entry. */
+    char *snapshots;
     /* The rule that the observation itself contradicts, and the one that was under test; or NULL. */
     const struct rule *rule, *tested_rule;
     /* A fact that explains more than `reason`, and is printed in its place as the heading. */

@@ -233,6 +233,9 @@ func install(message applyMessage) int {
 func compact() {
 	if compactor, hasSnapshots := peer.(interface{ Snapshot(int, []byte) }); hasSnapshots && !*noSnapshots {
 		data, _ := json.Marshal(snapshot{applied, store})
+		if atomic.LoadInt32(&snapshotInterval) == 1 {
+			tell("snapshot-each", fields{"index": applied})
+		}
 		returned := watch(fmt.Sprintf("Snapshot(%d)", applied))
 		compactor.Snapshot(applied, data)
 		returned()

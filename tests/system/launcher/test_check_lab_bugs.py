@@ -3,6 +3,7 @@
 import json
 import pathlib
 import re
+import shlex
 import time
 
 import pytest
@@ -97,6 +98,8 @@ def test_a_minor_breach_is_a_warning_that_names_it(state, package):
         for _ in rounds():
             report = run_scenarios(state, package, names, "--timeout=12s")
             assert report["ok"], str(report)
+            assert [breach["reason"] for breach in report["breaches"]] == report["warnings"]
+            assert all(pathlib.Path(breach["recording"]).exists() for breach in report["breaches"])
             suspected |= {rule["name"] for rule in report["rules"] if rule["result"] == "suspected"}
             if not (names := [name for name in names if not re.search(f"in {name}, [^']*{MINOR_BUGS[name][1]}", str(report["warnings"]))]):
                 break
@@ -111,6 +114,53 @@ def test_a_minor_breach_fails_a_strict_check(state, package):
         if "warning" in (result := check(state, package, ".", "--only=restarted-log", "--strict")).stdout:
             break
     assert result.returncode == 8 and result.stdout.endswith("; --strict allows no term that a restart loses\n"), result
+    assert "with a warning: a term that a restart loses\n" in result.stdout and ": WARNING\n" in result.stdout, result
+    parts = dict(re.findall(r"^  (repeat|watch|logs) +(.*)", result.stdout, re.MULTILINE))
+    assert "--only restarted-log" in parts["repeat"] and pathlib.Path(parts["logs"], "r1.messages").exists()
+    assert "GetState reported term" in pathlib.Path(shlex.split(parts["watch"])[-1]).read_text()
+
+
+@pytest.mark.slow
+def test_the_logs_of_a_warning_outlast_further_attempts(state, tmp_path):
+    """The scenario cannot depose this leader, so it makes three attempts. The term falls only in the first one."""
+    use_go(state)
+    package = write_lab(tmp_path, 2025, "return rf.Term, rf.role == leader", """
+        if has["term-falls"] && rf.role == follower && rf.last() == 2 {
+            println("my own print")
+            return 0, false
+        }
+        return rf.Term, rf.role == leader""", RAFT)
+    state.environment["LAB_FAULT"] = "leader-ignores-votes,[^/]*check-[0-9]+/deposed-append:term-falls"
+    for _ in rounds():
+        report = run_scenarios(state, package, ["deposed-append"], "--timeout=1m")
+        if report["warnings"] and report["scenarios"][0]["result"] == "not_tested":
+            break
+    breach, = report["breaches"]
+    assert breach["reason"].endswith("a term never falls"), breach
+    logs = pathlib.Path(breach["logs"])
+    assert any("my own print" in log.read_text() for log in logs.iterdir())
+    assert {path.name for path in logs.parent.iterdir()} == {"logs", "recording.jsonl"}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("options", [[], ["--no-snapshots"]], ids=["snapshots", "none"])
+def test_a_failure_in_a_second_part_names_the_snapshots_that_were_taken(state, tmp_path, options):
+    """The peers print each call of Snapshot. Only the second part has calls at other indexes than multiples of ten."""
+    use_go(state)
+    start = "Snapshot(index int, snapshot []byte) {"
+    package = write_lab(tmp_path, 2025, start, start + 'println("compacted", index)', RAFT)
+    state.environment["LAB_FAULT"] = "retry-when-deposed"
+    for _ in rounds():
+        text = check(state, package, ".", "--only=isolated-write", *options).stdout
+        if not (logs := re.search(r"\n  logs +(.*)", text)):
+            continue
+        printed = {log.stem for log in pathlib.Path(logs[1]).iterdir() if re.search(r"compacted \d*[1-9]\b", log.read_text())}
+        named = set(re.findall(r"(r\d) got a call of Snapshot after every entry", text))
+        if "s  in part 2\n" in text and named == printed:  # a call can also follow the failure
+            break
+    assert "part 2 begins\n" in text and "\n  part 2    A rejection deposes a leader" in text, text
+    assert named == printed and bool(named) != bool(options), text
+    assert named == set(re.findall(r"(r\d): a snapshot after every entry", text)), text
 
 
 @pytest.mark.slow
