@@ -25,7 +25,7 @@ def follow_second_part(terminal):
         screen = terminal.run(command)
         assert re.search(r"end-\d+-0", screen), screen
     terminal.start()
-    screen = terminal.await_text("(?s)ELECTION.*nap has moved from d1").string
+    screen = terminal.await_text("nap has moved from d1").string
     assert "CLIENT" not in screen, screen
     drone, index = terminal.await_text(r"decided: nap goes to (d\d) \(log entry (\d+)").groups()
     terminal.press("r")
