@@ -237,7 +237,9 @@ const struct hive_command cli_verbs[] = {
          "A service keeps its last ten descriptions, which 'hive tasks NAME' lists. This replaces its "
          "instances as an update does; those that still have that revision stay. The number of instances and "
          "their data do not change. If there is no such revision, the exit status is 6. Without --to, it is "
-         "also 6 if the last update has failed and is already undone; nothing is changed then.",
+         "also 6 if the last update has failed and is already undone; nothing is changed then.\n\n"
+         "Hive undoes a failed update by itself. A script must not roll back after every failure of 'hive "
+         "update': if the update was refused, as for a missing file, that removes the good release.",
      .arguments_min = 1, .arguments_max = 1,
      .examples = "hive rollback web --wait\n    Undo the last update\n"},
     {VERB(run), .known_as = "exec", .completion = "command file",
