@@ -311,6 +311,8 @@ static int64_t append_queen(struct hive_buffer *json, const struct node *node, b
     const struct decisions *decisions = controller_decisions(node->controller);
     hive_buffer_format(json, ",\"last_decision\":%" PRIu64,
                        decisions->count ? decisions->items[decisions->count - 1].index : 0);
+    if (node->backup_index)
+        hive_buffer_format(json, ",\"backup_index\":%" PRIu64, node->backup_index);
     return status.now_ms;
 }
 

@@ -138,6 +138,8 @@ struct node {
     int64_t started_ms;
     /* This process. */
     struct hive_process process;
+    /* The log index of the backup from which this queen's directory was created, or 0. */
+    uint64_t backup_index;
     /* Network faults of messages to other nodes. */
     struct faults *faults;
     /* These are NULL on a drone. */

@@ -49,7 +49,7 @@ const struct api_document api_documents[] = {
               "warnings [Warning], transitions [Transition], last_event int, last_decision int, "
               "lost_drones? [LostDrone], lost_drone_count? int, stopped_drones? [LostDrone], "
               "stopped_drone_count? int, last_stopped_drone? text|null, drones? {DroneSummary}, "
-              "well_drone_count? int"},
+              "well_drone_count? int, backup_index? int"},
     {"LostDrone", .fields = "address text, name text, hostname? text, lost_at_ms int"},
     {"DroneHealth", .fields = NODE "queen text|null, cluster? text, capacity int, allow Allowed, warnings "
                                    "[Warning], running int, starting_count int, done int, failed int, "
@@ -317,6 +317,7 @@ const struct api_meaning api_meanings[] = {
     {"certificate", "In PEM format"},
     {"host", "The name or IP address at which others reach the node"},
     {"hostname", "The name of the drone's machine. Empty if it is not known, or another drone has it"},
+    {"backup_index", "The index of the backup from which --restore has created this queen"},
     {"restored", "The cluster began with a backup, or with --force-new-cluster"},
     {"replace", "Make new ones, so that the old ones are worthless"},
     {"NewCertificate.request", "A PKCS#10 request, in PEM format"},

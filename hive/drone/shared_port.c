@@ -3,11 +3,15 @@
 #include "drone/shared_port.h"
 
 #include <errno.h>
+#include <stdio.h>
+#include <string.h>
 #include <sys/socket.h>
+#include <sys/time.h>
 #include <unistd.h>
 
 #define SOCKET_TYPE (SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC)
 #define REQUESTS    64
+#define NAME_PREFIX "hive-publish-"
 
 /* A message of one byte, with room for one descriptor. */
 struct message {
@@ -112,7 +116,7 @@ void shared_port_init(struct shared_port *port, const char *cluster, const char 
 {
     *port = (struct shared_port){.name.sun_family = AF_UNIX, .listener = -1, .offer = -1, .request = -1};
     hive_address_parse(listen, &port->address, NULL);
-    snprintf(port->name.sun_path + 1, sizeof port->name.sun_path - 1, "hive-publish-%.32s-%.56s", cluster,
+    snprintf(port->name.sun_path + 1, sizeof port->name.sun_path - 1, NAME_PREFIX "%.32s-%.56s", cluster,
              listen);
 }
 
@@ -135,4 +139,48 @@ int shared_port_step(struct shared_port *port)
     if (!result)
         offer_listener(port);
     return port->request >= 0 ? -EINPROGRESS : result;
+}
+
+bool shared_port_find_drone(const char *listen, pid_t *drone)
+{
+    char line[512], cluster[33];
+    struct ucred peer = {0};
+    bool is_found = false;
+    FILE *sockets = fopen("/proc/net/unix", "re");
+    while (sockets && !is_found && fgets(line, sizeof line, sockets)) {
+        if (sscanf(line, "%*[^@]@" NAME_PREFIX "%32[^-]", cluster) != 1 || !strstr(line, listen))
+            continue;
+        struct shared_port port;
+        shared_port_init(&port, cluster, listen);
+        port.request = socket(AF_UNIX, SOCKET_TYPE, 0);
+        is_found = port.request >= 0 &&
+                   !connect(port.request, (struct sockaddr *)&port.name, sizeof port.name) &&
+                   !getsockopt(port.request, SOL_SOCKET, SO_PEERCRED, &peer, &(socklen_t){sizeof peer});
+        shared_port_close(&port);
+    }
+    if (sockets)
+        fclose(sockets);
+    *drone = peer.pid;
+    return is_found;
+}
+
+bool shared_port_is_in_use(const char *listen)
+{
+    struct hive_address parsed;
+    struct sockaddr_storage address;
+    socklen_t bytes;
+    if (hive_address_parse(listen, &parsed, NULL) || hive_address_resolve(&parsed, &address, &bytes, NULL))
+        return false;
+    int probe = socket(address.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (probe < 0)
+        return false;
+    /* With SO_REUSEADDR, a socket that does not listen keeps no drone from binding the port. */
+    setsockopt(probe, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
+    setsockopt(probe, SOL_SOCKET, SO_SNDTIMEO, &(struct timeval){.tv_sec = 1}, sizeof(struct timeval));
+    int code = bind(probe, (struct sockaddr *)&address, bytes) ? errno : 0;
+    bool is_in_use = code == EADDRINUSE;
+    if (code == EACCES) /* A user who may not bind a low port can still connect to it. */
+        is_in_use = connect(probe, (struct sockaddr *)&address, bytes) == 0;
+    close(probe);
+    return is_in_use;
 }

@@ -3,6 +3,7 @@
 #ifndef DRONE_SHARED_PORT_H
 #define DRONE_SHARED_PORT_H
 
+#include <sys/types.h>
 #include <sys/un.h>
 
 #include "hive/address.h"
@@ -25,5 +26,13 @@ void shared_port_close(struct shared_port *port);
  * it. Call it regularly. Returns 0 if the port has a listener, -EINPROGRESS while another drone is expected
  * to send it, or the error of binding. */
 int shared_port_step(struct shared_port *port);
+
+/* Returns true if a drone of any cluster and user publishes the port `listen` on this machine. Sets `drone`
+ * to its pid, or to 0 if the drone is outside the pid namespace of this process. */
+bool shared_port_find_drone(const char *listen, pid_t *drone);
+
+/* Returns true if a socket on this machine has the address `listen`. Unlike the other functions, this one can
+ * block: for a second, and to resolve a name. */
+bool shared_port_is_in_use(const char *listen);
 
 #endif

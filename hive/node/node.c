@@ -241,6 +241,7 @@ static int start_queen(struct node *node, struct hive_error *error)
         code = check_is_no_copy(node, error);
     if (code)
         return code;
+    node->backup_index = node_restore_backup_index(config->data_directory);
     node->addresses = addresses_start(node->queen, &queen);
     start_controller(node);
     node->name_keeper = name_keeper_start(node->loop, node->queen);

@@ -155,3 +155,14 @@ int node_restore(const char *directory, const char *backup, const char *address,
                           code == -EEXIST ? " (leave out --restore to continue with the existing data)" : "");
     return code;
 }
+
+uint64_t node_restore_backup_index(const char *directory)
+{
+    struct hive_buffer origin = {0};
+    char *path = hive_format("%s/" ORIGIN_FILE, directory);
+    bool is_read = hive_file_read(path, ORIGIN_BYTES, &origin, NULL) == 0 && origin.size;
+    uint64_t index = is_read ? strtoull(origin.data, NULL, 10) : 0;
+    hive_buffer_finish(&origin);
+    free(path);
+    return index;
+}

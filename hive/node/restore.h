@@ -3,6 +3,8 @@
 #ifndef NODE_RESTORE_H
 #define NODE_RESTORE_H
 
+#include <stdint.h>
+
 #include "hive/error.h"
 
 /* Refuses a folder of `hive backup` whose snapshot does not match its checksum, unless `directory` has a
@@ -19,5 +21,9 @@ int node_restore(const char *directory, const char *backup, const char *address,
  * is called before node_restore, and does nothing if the directory has an authority or the backup has none.
  * Returns 0, or a negative errno and a message. */
 int node_restore_authority(const char *directory, const char *backup, struct hive_error *error);
+
+/* Returns the log index of the backup from which node_restore has created the directory, or 0 if it has
+ * not. */
+uint64_t node_restore_backup_index(const char *directory);
 
 #endif

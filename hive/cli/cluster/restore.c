@@ -7,8 +7,10 @@
 
 #include "base/json.h"
 #include "cli/cluster/backup_sums.h"
+#include "cli/cluster/restore_ports.h"
 #include "cli/seek.h"
 #include "cli/tasks/data_hold.h"
+#include "cli/tasks/data_jobs.h"
 #include "cli/tasks/data_transfers.h"
 #include "client/backup_folder.h"
 #include "client/checksums.h"
@@ -16,6 +18,7 @@
 #include "hive/clock.h"
 #include "hive/memory.h"
 #include "options/words.h"
+#include "store/store.h"
 
 /* A drone that is healthy now, or the one that had the data of an entry. */
 struct holder {
@@ -42,6 +45,10 @@ struct restore {
     struct entry *entries;
     size_t count;
 
+    /* The id of the restored cluster. */
+    uint64_t group;
+    /* True if that cluster is known to have been started from another backup than this one. */
+    bool has_other_origin;
     struct holder *drones;
     size_t drone_count;
     cJSON *report;
@@ -119,7 +126,7 @@ static enum hive_exit check_sums(const struct restore *restore)
 
 /* Waits for a leader, and fails if the cluster is the one that was saved. In that cluster, a drone that is
  * merely away would get its old data back. */
-static enum hive_exit check_cluster(const struct restore *restore)
+static enum hive_exit check_cluster(struct restore *restore)
 {
     struct cli_seek seek;
     char address[HIVE_ADDRESS_BYTES];
@@ -136,8 +143,34 @@ static enum hive_exit check_cluster(const struct restore *restore)
                           "this is the cluster that was saved. Start a new one with --restore first, or put "
                           "back the data of one service with 'hive data restore NAME %s/FILE.tar'",
                           restore->directory);
+    restore->group = seek.group;
     cli_seek_finish(&seek);
     return status;
+}
+
+/* Warns if the cluster was started from another backup. Only the queen that was given --restore knows the
+ * backup, so there is no warning if that queen is away, or is too old to report it. */
+static void compare_origin(struct restore *restore)
+{
+    struct survey queens;
+    uint64_t origin = 0;
+    survey_discover(&restore->cli.target, MIN(restore->cli.timeout_ms, CLI_TIMEOUT_MS), &queens);
+    for (size_t i = 0; i < queens.count && !origin; i++)
+        if (strtoull(queens.nodes[i]->health.log_group, NULL, 16) == restore->group)
+            origin = queens.nodes[i]->report.backup_index;
+    survey_finish(&queens);
+
+    struct raft_snapshot *given = hive_calloc(1, sizeof *given);
+    char *path = hive_format("%s/" BACKUP_SNAPSHOT, restore->directory);
+    restore->has_other_origin = origin && !store_snapshot_verify(path, given, NULL) && given->index != origin;
+    if (restore->has_other_origin)
+        cli_notice("warning: this cluster was started from another backup (index %" PRIu64
+                   "), so its keys and "
+                   "programs may not fit the data of %s (index %" PRIu64 "). To get both from this backup, "
+                   "start a new cluster from it",
+                   origin, restore->directory, given->index);
+    free(path);
+    free(given);
 }
 
 /* ---- drones ---- */
@@ -309,6 +342,8 @@ static int put_back(struct restore *restore, const struct entry *entry)
     else if (!status && !restore->cli.json)
         printf("restored %s on %s\n", label_of(entry), data_site_label(&archive.site));
     fflush(stdout);
+    if (!status && !is_there && restore->has_other_origin)
+        data_jobs_advise(&restore->cli, record);
     hive_buffer_finish(&command);
     free(path);
     return status;
@@ -327,13 +362,16 @@ static void warn_of_left_out(const struct restore *restore)
     }
 }
 
-/* Lets the restored cluster create new data, releases all held tasks, and prints the result. */
+/* Lets the restored cluster create new data, releases all held tasks, and prints the result. New data is
+ * confirmed even if the tasks stay held, so that `hive tasks release --all` completes the restore. */
 static enum hive_exit release(struct restore *restore)
 {
     const struct hive_call confirmation = {.method = "POST", .path = "/data/confirm", .is_idempotent = true};
     const struct hive_call call = {.method = "POST", .path = "/tasks/all/release", .is_keyed = true};
     enum hive_exit status;
     cJSON_Delete(cli_call_json(&restore->cli, confirmation, NULL, &status));
+    if (!status)
+        status = restore_ports_check(&restore->cli, restore->group);
     cJSON *json = status ? NULL : cli_call_json(&restore->cli, call, NULL, &status);
     int64_t count = cli_number(json, "released");
     cJSON_Delete(json);
@@ -351,6 +389,9 @@ static int restore_all(struct restore *restore)
     restore->directory = backup_folder_find(restore->cli.arguments.items[0], &error);
     if (!restore->directory || read_contents(restore, &error))
         return cli_fail(HIVE_EXIT_FAILED, "%s", error.message);
+    cJSON_AddStringToObject(restore->report, "backup", restore->directory);
+    if (!restore->cli.json)
+        printf("using the backup %s\n", restore->directory);
     char *other = backup_folder_describe_other_choice(restore->cli.arguments.items[0]);
     if (other)
         cli_notice("warning: %s", other);
@@ -360,6 +401,8 @@ static int restore_all(struct restore *restore)
         status = choose_drones(restore);
     if (!status)
         status = check_sums(restore);
+    if (!status)
+        compare_origin(restore);
     for (size_t i = 0; i < restore->count && !status; i++)
         status = put_back(restore, &restore->entries[i]);
     if (!status)

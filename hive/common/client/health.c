@@ -191,6 +191,7 @@ static const struct hive_json_field *const mode_fields[] = {
                                              .present = offsetof(struct health_report, has_parts)},
         {"last_event",     HIVE_JSON_NUMBER, HEALTH(last_event)},
         {"last_decision",  HIVE_JSON_NUMBER, REPORT(last_decision)},
+        {"backup_index",   HIVE_JSON_NUMBER, REPORT(backup_index)},
         {"lost_drone_count", HIVE_JSON_INT, REPORT(lost_drone_count)},
         {"stopped_drone_count", HIVE_JSON_INT, REPORT(stopped_drone_count)},
         {"last_stopped_drone", HIVE_JSON_TEXT, REPORT(last_stopped_drone)},

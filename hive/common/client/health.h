@@ -39,6 +39,8 @@ struct health_report {
     char log_terms[HEALTH_TERMS_BYTES];
     /* Of a queen: the index of its last decision (client/decisions.h), or 0 if it reports none. */
     uint64_t last_decision;
+    /* Of a queen that was created with --restore: the log index of the backup. Otherwise 0. */
+    uint64_t backup_index;
     /* Of a drone: how many of its tasks, the last ones in the list, are not ready yet. */
     int starting;
     /* Of a drone: the host name that the cluster lists it under; empty: none. */

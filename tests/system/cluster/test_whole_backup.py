@@ -59,7 +59,8 @@ def test_a_cluster_returns_from_one_folder(shop, start_cluster, tmp_path):
     shop.cluster.stop()
     new = Shop(start_cluster, folder)
     assert f"hive restore {backups(folder)[0]}" in new.cluster.queens[0].log_text()
-    assert json.loads(new.do("restore", "--json", folder)) == {"restored": ["/db.1"], "kept": [], "released": 2}
+    report = json.loads(new.do("restore", "--json", folder))
+    assert report == {"backup": str(backups(folder)[0]), "restored": ["/db.1"], "kept": [], "released": 2}
     new.await_starts(2)
     assert (new.files() / "table").read_text() == "rows" and new.do("get", "colour").strip() == "blue"
     (new.files() / "table").write_text("more rows")
