@@ -379,6 +379,8 @@ const struct api_meaning api_meanings[] = {
     {"Decision.drone", "The name of the drone"},
     {"Decision.former", "The name of the drone on which the program ran before"},
     {"partial", "Other instances of the service have yet to move from the former drone"},
+    {"Decision.cause", "Why Hive itself has ended the program"},
+    {"unsettled", "The service has an instance that is not ready, or too few or too many instances"},
     {"Decision.text", "What the entry does, in a few words"},
     {"starting_count", "How many of its tasks, the last ones in the list, are not ready yet"},
     {"last_decision", "The index of the last decision of GET /decisions, or 0"},

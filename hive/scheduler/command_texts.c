@@ -11,10 +11,11 @@ void command_task_name(const struct fsm *fsm, uint64_t number, char name[DECISIO
 {
     struct fsm_task task;
     char label[FSM_FULL_NAME_BYTES];
-    if (fsm_task_get(fsm, number, &task) && *task.name)
+    bool exists = fsm_task_get(fsm, number, &task);
+    if (exists && *task.name)
         fsm_task_label(fsm, &task, label);
     else
-        fsm_task_id(number, label);
+        fsm_task_id(exists && task.service ? task.service : number, label);
     snprintf(name, DECISION_NAME_BYTES, "%.*s", DECISION_NAME_BYTES - 1, label);
 }
 

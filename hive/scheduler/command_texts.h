@@ -10,7 +10,8 @@
  * other commands, such as those about keys, data or projects. */
 bool command_text(const struct fsm *fsm, const struct fsm_command *command, char *text, size_t bytes);
 
-/* Writes the name of the task with this number, or its id if it has no name or the state has forgotten it. */
+/* Writes the name of the task with this number. Without a name, that is the id of its service, or else its
+ * own id. */
 void command_task_name(const struct fsm *fsm, uint64_t number, char name[DECISION_NAME_BYTES]);
 
 /* Writes the name of the registered or lost drone at this address, or the address if there is none. Returns

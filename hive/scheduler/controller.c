@@ -373,6 +373,7 @@ static void record_decision(struct controller *controller, const struct fsm *fsm
     if (!decision_of_command(fsm, command, result, &decision))
         return;
     decision.term = queen_entry(controller->config.queen, decision.index)->term;
+    decision_recall_drones(&controller->decisions, &decision);
     decisions_add(&controller->decisions, &decision);
 }
 

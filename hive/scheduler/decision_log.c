@@ -17,11 +17,17 @@ struct runs {
     /* The drone of the last earlier run, or empty if the program has ended by itself since. The run of a
      * pending task's last attempt is an earlier one. */
     struct fsm_bytes former;
+    /* How many attempts have ended, and whether the last of them was a success. */
+    int ends;
+    bool has_succeeded;
 };
 
 static void count_run(const struct fsm_task_event *event, void *context)
 {
     struct runs *runs = context;
+    runs->ends += fsm_task_is_finished(event->state);
+    if (fsm_task_is_finished(event->state))
+        runs->has_succeeded = event->state == FSM_TASK_SUCCEEDED;
     if (event->state == FSM_TASK_FAILED || event->state == FSM_TASK_SUCCEEDED) {
         runs->former = (struct fsm_bytes){0};
     } else if (event->state == FSM_TASK_RUNNING && event->attempt == runs->attempt) {
@@ -98,6 +104,9 @@ static void take_run(const struct fsm *fsm, const struct fsm_task *task, struct 
 {
     struct runs runs = runs_of(task);
     struct fsm_task service;
+    bool repeats_on_purpose = runs.has_succeeded && task->restarts <= 1;
+    if (task->service || (runs.ends && !repeats_on_purpose))
+        decision->kind = DECISION_RUNNING;
     if (runs.present != 1)
         return; /* its drone has restarted it */
     bool is_of_new_service = task->service && !task->replaces && fsm_task_get(fsm, task->service, &service) &&
@@ -145,7 +154,52 @@ static void take_report(const struct fsm *fsm, const struct fsm_command *command
         decision->kind = DECISION_FAILED;
         decision->exit_code = command->exit_code == FSM_NO_EXIT_CODE ? 0 : (int)command->exit_code;
         decision->signal = (int)command->signal;
+        decision->cause = hive_released_failure_cause(task->detail);
+    } else if (command->state == FSM_TASK_SUCCEEDED && task->not_before_ms) {
+        /* A job may repeat itself on purpose. Its restarts only add up if it keeps ending at once. */
+        if (task->service || task->restarts > 1)
+            decision->kind = DECISION_EXITED;
     }
+}
+
+struct census {
+    uint32_t unfinished, ready;
+};
+
+/* Counts the instances up to the first one that is not ready. */
+static bool count_instance(const struct fsm_task *instance, void *context)
+{
+    struct census *census = context;
+    census->unfinished++;
+    census->ready += fsm_task_is_ready(instance);
+    return census->ready == census->unfinished;
+}
+
+/* Returns DECISION_SETTLED or DECISION_STOPPED if the service has just the instances that it should have, and
+ * all of those are ready. Otherwise returns DECISION_OTHER. */
+static enum decision_kind state_of_service(const struct fsm *fsm, uint64_t number)
+{
+    struct fsm_task service;
+    struct census census = {0};
+    uint32_t wanted = fsm_task_get(fsm, number, &service) && !service.is_stopping ? service.replicas : 0;
+    fsm_task_each_instance(fsm, number, count_instance, &census);
+    if (census.unfinished != wanted || census.ready != wanted)
+        return DECISION_OTHER;
+    return wanted ? DECISION_SETTLED : DECISION_STOPPED;
+}
+
+/* Returns the kind for the state in which a command leaves the program of `task`. */
+static enum decision_kind state_of_program(const struct fsm *fsm, const struct fsm_task *task)
+{
+    if (task->state == FSM_TASK_PENDING)
+        return runs_of(task).former.size ? DECISION_WAITING : DECISION_OTHER;
+    if (task->is_service || task->service)
+        return state_of_service(fsm, task->is_service ? task->number : task->service);
+    if (task->state == FSM_TASK_LOST)
+        return DECISION_LOST;
+    if (task->state == FSM_TASK_SUCCEEDED)
+        return runs_of(task).ends > 1 ? DECISION_SUCCEEDED : DECISION_OTHER;
+    return fsm_task_is_finished(task->state) ? DECISION_STOPPED : DECISION_OTHER;
 }
 
 /* Returns true if the command about a task is worth keeping. */
@@ -165,16 +219,26 @@ static bool take_task_command(const struct fsm *fsm, const struct fsm_command *c
         break;
     case FSM_TASK_REPORT:
     case FSM_TASK_PROGRESS:
+        decision->kind = state_of_program(fsm, &task);
         take_report(fsm, command, &task, decision);
+        break;
+    case FSM_TASK_GIVE_UP:
+    case FSM_TASK_STOP:
+    case FSM_TASK_SCALE:
+    case FSM_SERVICE_STEP:
+        decision->kind = state_of_program(fsm, &task);
         break;
     default:
         break;
     }
     if (!decision->service && decision->kind == DECISION_OTHER && command->type != FSM_TASK_GIVE_UP)
         return false;
-    command_task_name(fsm, task.number, decision->name);
-    if (!decision->drone[0] && command->drone.size)
-        command_drone_name(fsm, command->drone, decision->drone);
+    if (*task.name)
+        command_task_name(fsm, task.number, decision->name);
+    else
+        fsm_task_id(task.number, decision->name);
+    if (!decision->drone[0] && (command->drone.size || command->type == FSM_TASK_GIVE_UP))
+        command_drone_name(fsm, fsm_bytes_of(task.drone), decision->drone);
     return true;
 }
 
@@ -183,6 +247,8 @@ static bool take_drone_command(const struct fsm *fsm, const struct fsm_command *
                                struct decision *decision)
 {
     bool has_stopped = command_drone_name(fsm, command->drone, decision->drone);
+    snprintf(decision->address, sizeof decision->address, "%.*s", (int)command->drone.size,
+             command->drone.data);
     switch (command->type) {
     case FSM_DRONE_REGISTER:
     case FSM_DRONE_ARRIVE:
@@ -200,6 +266,17 @@ static bool take_drone_command(const struct fsm *fsm, const struct fsm_command *
     }
 }
 
+void decision_recall_drones(const struct decisions *earlier, struct decision *decision)
+{
+    for (size_t i = earlier->count; i-- > 0;) {
+        const struct decision *known = &earlier->items[i];
+        if (known->address[0] && strcmp(known->address, decision->drone) == 0)
+            memcpy(decision->drone, known->drone, sizeof decision->drone);
+        if (known->address[0] && strcmp(known->address, decision->former) == 0)
+            memcpy(decision->former, known->drone, sizeof decision->former);
+    }
+}
+
 bool decision_of_command(const struct fsm *fsm, const struct fsm_command *command,
                          const struct fsm_result *result, struct decision *decision)
 {
@@ -210,5 +287,6 @@ bool decision_of_command(const struct fsm *fsm, const struct fsm_command *comman
         .index = fsm_applied_index(fsm), .time_us = command->time_ms * 1000, .kind = DECISION_OTHER};
     bool is_kept = task ? take_task_command(fsm, command, task, decision)
                         : command->drone.size && take_drone_command(fsm, command, decision);
+    decision->is_unsettled = decision->service && state_of_service(fsm, decision->service) == DECISION_OTHER;
     return is_kept && command_text(fsm, command, decision->text, sizeof decision->text);
 }

@@ -155,14 +155,17 @@ static void remove_at(struct events *events, size_t at)
     memmove(&events->items[at], &events->items[at + 1], (events->count - at) * sizeof *events->items);
 }
 
-void events_add_from_decision(struct events *events, const struct decision *decision,
-                              const struct decision *previous, enum event_level level, const char *text)
+void events_add_from_decision(struct events *events, const struct decisions *decisions,
+                              const struct decision *decision, enum event_level level, const char *text)
 {
-    for (size_t i = events->count; previous && i-- > 0;) {
-        if (events->items[i].decision == previous->index) {
+    const struct decision *previous = decisions_previous_in_line(decisions, decision);
+    const struct decision *quoted = decisions_quoted_end(decisions, decision);
+    for (size_t i = events->count; i-- > 0;) {
+        const struct decision *earlier = decisions_find(decisions, events->items[i].decision);
+        if (earlier && earlier == quoted)
+            events->items[i].kind = EVENT_STEP;
+        else if (earlier && (earlier == previous || decision_outdates(decision, earlier)))
             remove_at(events, i);
-            break;
-        }
     }
     struct event *event = insert(events, decision->time_us);
     if (!event)

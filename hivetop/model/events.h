@@ -18,7 +18,7 @@ enum event_level { EVENT_INFO, EVENT_GOOD, EVENT_WARNING, EVENT_BAD };
 
 enum event_kind {
     EVENT_OTHER,
-    EVENT_STEP,    /* of an election; only the complete list shows it */
+    EVENT_STEP,    /* of an election, or a failure that is over; only the complete list shows it */
     EVENT_ELECTED, /* `node` became leader */
     EVENT_LOST,    /* `node` died, was paused or stopped answering */
     EVENT_BACK,    /* the same process of `node` was resumed, or answers again */
@@ -67,9 +67,9 @@ void events_add(struct events *events, int64_t time_ms, enum event_level level, 
 void events_add_from_story(struct events *events, const struct hive_event *event, enum event_level level,
                            enum event_kind kind, const char *text);
 
-/* Inserts the line of a decision, and removes that of `previous`, which may be NULL. */
-void events_add_from_decision(struct events *events, const struct decision *decision,
-                              const struct decision *previous, enum event_level level, const char *text);
+/* Inserts the line of a decision of the list, in place of the lines that it continues or outdates. */
+void events_add_from_decision(struct events *events, const struct decisions *decisions,
+                              const struct decision *decision, enum event_level level, const char *text);
 
 /* Removes the EVENT_LOST of `node` that was added with this time, so that one with the cause can replace
  * it. */

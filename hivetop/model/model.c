@@ -587,6 +587,7 @@ void model_take_health(struct model *model, struct node *node, struct health_rep
     if (!model_supports(model, SYSTEM_EVENTS))
         model_observe(model, node, report);
     report_lost_drones(model, node, health);
+    model_report_old_copies(model, node, report);
     report_drains(model, &node->health, health);
     bool has_gap = model_has_gap(model, node);
     if (node->condition == CONDITION_UP && hive_health_process(health) != node->up_process)

@@ -113,6 +113,8 @@ struct node {
     int64_t events_process, events_offset_us, events_trip_us;
     /* The poller's rounds in which they, and the queen's decisions, were requested last. */
     int64_t events_round, decisions_round;
+    /* Of a drone that may have old copies of programs: the log index of its loss; otherwise 0. */
+    uint64_t lost_index;
 };
 
 struct model;

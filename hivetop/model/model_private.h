@@ -46,6 +46,12 @@ void model_expire_answer(struct node *node);
 /* Adds events for what has changed since the node's last answer. */
 void model_observe(struct model *model, struct node *node, const struct health_report *report);
 
+/* ---- programs.c ---- */
+
+/* Adds an event if `report` shows that a lost drone has returned, and has ended the programs that the leader
+ * has given up there. The log has no entry for that. Call this before the node takes the report. */
+void model_report_old_copies(struct model *model, struct node *drone, const struct health_report *report);
+
 /* ---- story.c ---- */
 
 /* Adds the events that no queen reports: that nobody won a term, or that a queen won whose own events are

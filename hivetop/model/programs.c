@@ -41,16 +41,14 @@ uint64_t model_decisions_taken(const struct model *model, const struct node *que
 /* Adds the line of a new decision to the events, in place of the line that the decision continues. */
 static void show_decision(struct model *model, const struct decision *decision)
 {
-    static const enum event_level levels[] = {
-        [DECISION_STARTED] = EVENT_GOOD,
-        [DECISION_REASSIGNED] = EVENT_INFO,
-        [DECISION_MOVED] = EVENT_GOOD,
-        [DECISION_FAILED] = EVENT_BAD,
+    /* The other kinds are EVENT_INFO. A program that runs again may be about to fail again. */
+    static const enum event_level levels[DECISION_KINDS] = {
+        [DECISION_STARTED] = EVENT_GOOD,   [DECISION_MOVED] = EVENT_GOOD,      [DECISION_FAILED] = EVENT_BAD,
+        [DECISION_EXITED] = EVENT_WARNING, [DECISION_WAITING] = EVENT_WARNING, [DECISION_LOST] = EVENT_BAD,
     };
     char text[EVENT_TEXT_BYTES];
-    const struct decision *previous = decisions_previous_in_line(&model->decisions, decision);
     decisions_describe(&model->decisions, decision, &model->story, text, sizeof text);
-    events_add_from_decision(&model->events, decision, previous, levels[decision->kind], text);
+    events_add_from_decision(&model->events, &model->decisions, decision, levels[decision->kind], text);
 }
 
 void model_take_decisions(struct model *model, const struct node *queen, const struct decision *decisions,
@@ -61,11 +59,72 @@ void model_take_decisions(struct model *model, const struct node *queen, const s
     if (strcmp(model->decisions_group, queen->health.log_group) != 0)
         decisions_finish(&model->decisions); /* another cluster has got these addresses */
     memcpy(model->decisions_group, queen->health.log_group, sizeof model->decisions_group);
+    bool is_history = !model->decisions.count; /* it is too late to see when those old copies ended */
     for (size_t i = 0; i < count; i++) {
         const struct decision *added = decisions_add(&model->decisions, &decisions[i]);
-        if (added && decision_has_line(added))
+        if (added && decisions_is_news(&model->decisions, added))
             show_decision(model, added);
+        struct node *lost =
+            added && added->kind == DECISION_DRONE_LOST ? model_node(model, added->address) : NULL;
+        if (lost && !is_history && !lost->lost_index)
+            lost->lost_index = added->index;
     }
+}
+
+/* ---- old copies ---- */
+
+/* Returns the drone's first registration since its loss, or NULL. */
+static const struct decision *find_return(const struct decisions *decisions, const struct node *drone)
+{
+    for (size_t i = 0; i < decisions->count; i++) {
+        const struct decision *decision = &decisions->items[i];
+        if (decision->index > drone->lost_index && decision->kind == DECISION_DRONE_AVAILABLE &&
+            strcmp(decision->address, drone->address) == 0)
+            return decision;
+    }
+    return NULL;
+}
+
+/* Returns true if the drone lists the task that the leader has given up there, and has not run it anew. */
+static bool has_old_copy(const struct decisions *decisions, const struct hive_health *drone,
+                         const struct decision *given_up)
+{
+    for (const struct decision *later = given_up + 1; later < decisions->items + decisions->count; later++) {
+        if (later->task == given_up->task && later->kind >= DECISION_MOVED &&
+            strcmp(later->drone, given_up->drone) == 0)
+            return false;
+    }
+    for (size_t i = 0; i < drone->running_task_count; i++) {
+        if (task_number(drone->running_tasks[i]) == given_up->task)
+            return true;
+    }
+    return false;
+}
+
+void model_report_old_copies(struct model *model, struct node *drone, const struct health_report *report)
+{
+    const struct decisions *decisions = &model->decisions;
+    /* A drone with another data directory cannot see the programs of its earlier process. */
+    if (strcmp(report->features.store, drone->report.features.store) != 0)
+        drone->lost_index = 0;
+    const struct decision *back = drone->lost_index ? find_return(decisions, drone) : NULL;
+    if (!back)
+        return;
+    int copies = 0;
+    for (const struct decision *decision = decisions->items; decision < back; decision++) {
+        /* While a drone is away, the only decisions about programs on it are those that give them up. */
+        if (decision->index <= drone->lost_index || !decision->name[0] ||
+            strcmp(decision->drone, back->drone) != 0)
+            continue;
+        if (has_old_copy(decisions, &report->health, decision))
+            return;
+        copies++;
+    }
+    drone->lost_index = 0;
+    if (copies)
+        events_add(&model->events, model->unix_ms, EVENT_GOOD, EVENT_OTHER, NULL,
+                   copies == 1 ? "the old copy on %s has ended" : "the old copies on %s have ended",
+                   back->drone);
 }
 
 /* ---- the names of tasks ---- */

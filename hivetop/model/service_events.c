@@ -17,12 +17,12 @@ void service_events_finish(struct service_events *seen)
 
 static void report(const struct seen_service *before, const struct task *service, struct model *model)
 {
-    char name[HIVE_NAME_BYTES], change[64] = "update";
+    const char *name = service->name[0] ? service->name : service->id;
+    char change[64] = "update";
     bool is_changing = task_is_changing(service), is_rollback = service->rolled_back_from > 0;
     bool has_begun = service->revision != before->revision ||
                      service->rolled_back_from != before->rolled_back_from ||
                      (is_changing && !before->is_changing);
-    task_label(service, name);
     if (service->is_restarted)
         snprintf(change, sizeof change, "restart");
     else if (service->revision)

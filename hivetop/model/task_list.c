@@ -163,6 +163,7 @@ static int parse(const cJSON *json, size_t text_bytes, struct task *task, struct
         .signal = document.signal,
         .is_stopping = document.is_stopping,
         .is_unhealthy = document.is_unhealthy,
+        .is_unreachable = document.is_unreachable,
         .replicas = document.is_service ? document.replicas : 0,
         .running = -1,
         .outdated = document.outdated,
@@ -193,7 +194,8 @@ static int parse(const cJSON *json, size_t text_bytes, struct task *task, struct
     };
     snprintf(task->phase, sizeof task->phase, "%s", document.phase);
     snprintf(task->id, sizeof task->id, "%s", document.id);
-    snprintf(task->state_name, sizeof task->state_name, "%s", document.state);
+    snprintf(task->state_name, sizeof task->state_name, "%s",
+             document.is_unreachable ? "unreachable" : document.state);
     snprintf(task->drone, sizeof task->drone, "%s", hive_drone_label(document.drone_name, document.drone));
     snprintf(task->kind, sizeof task->kind, "%s", *document.kind ? document.kind : "text");
     if (task->state == TASK_RUNNING && hive_task_keeps_failing(&document, task->started_ms)) {
@@ -318,7 +320,7 @@ static void count_instances(struct task_list *list)
     for (size_t i = 0; i < list->count; i++) {
         const struct task *task = list->items[i];
         bool runs = task->state == TASK_RUNNING && !task->is_stopping && !task->is_unhealthy &&
-                    task->pass == list->pass;
+                    !task->is_unreachable && task->pass == list->pass;
         size_t at = task->service && runs ? place_of(list, task->service) : list->count;
         if (at == list->count || list->items[at]->number != task->service)
             continue;

@@ -51,7 +51,7 @@ struct task {
     uint64_t number;
     char id[HIVE_ID_BYTES];
     enum task_state state;
-    /* As the leader reports it, even if the state is unknown here. */
+    /* As the leader reports it, even if the state is unknown here; or "unreachable". */
     char state_name[16];
     char kind[16];
     /* The name of its drone; empty: none yet. */
@@ -60,7 +60,7 @@ struct task {
     /* Of the last attempt of a program: the exit code, or -1; and the signal that ended it, or 0. */
     int exit_code, signal;
     /* It is being stopped. */
-    bool is_stopping, is_unhealthy;
+    bool is_stopping, is_unhealthy, is_unreachable;
     /* Of a service: how many instances it should have, and how many of the listed tasks run for it; -1: not
      * counted. Of an instance: the number of its service. */
     int replicas, running;

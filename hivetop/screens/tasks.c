@@ -430,6 +430,8 @@ static void fit_columns(const struct tasks *tasks, int width, struct place place
         const struct task *task = tasks->shown[i];
         size_t length = strlen(task->id) + (task->is_nested ? strlen(INDENT) : 0);
         longest = length > longest ? length : longest;
+        if (task->is_unreachable)
+            fitted[STATE].min = fitted[STATE].max = (int)strlen("unreachable !");
         has_programs |= task->usage.has_cpu ||
                         (task_filter_fits(TASKS_AT_WORK, task->state) && strcmp(task->kind, "text") != 0);
     }

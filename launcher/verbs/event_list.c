@@ -43,14 +43,17 @@ static void take_decisions(struct hive_http_response *response, void *context)
 }
 
 /* Sets the flag of each decision that ends a line. `is_last` has one for each decision. */
-static void find_lines(const struct decisions *decisions, bool *is_last)
+static void find_lines(const struct decisions *decisions, bool is_json, bool *is_last)
 {
     for (size_t i = 0; i < decisions->count; i++) {
-        is_last[i] = decision_has_line(&decisions->items[i]);
-        const struct decision *previous =
-            is_last[i] ? decisions_previous_in_line(decisions, &decisions->items[i]) : NULL;
-        if (previous)
-            is_last[previous - decisions->items] = false;
+        const struct decision *decision = &decisions->items[i];
+        is_last[i] = decisions_is_news(decisions, decision);
+        const struct decision *previous = decisions_previous_in_line(decisions, decision);
+        const struct decision *quoted = is_json ? NULL : decisions_quoted_end(decisions, decision);
+        for (const struct decision *earlier = decisions->items; is_last[i] && earlier < decision; earlier++) {
+            if (earlier == previous || earlier == quoted || decision_outdates(decision, earlier))
+                is_last[earlier - decisions->items] = false;
+        }
     }
 }
 
@@ -104,7 +107,7 @@ void event_list_print(const struct verb *verb, const struct hive_story *story)
     if (hive_system_has(hive_system_of(&verb->cluster_file), SYSTEM_TASKS))
         cluster_status_ask_queens(&verb->cluster_file, "/decisions", take_decisions, &decisions);
     bool *is_last = hive_calloc(decisions.count + 1, sizeof *is_last);
-    find_lines(&decisions, is_last);
+    find_lines(&decisions, verb->is_json, is_last);
     const struct hive_event *event = story->items;
     for (size_t i = 0; i < decisions.count; i++) {
         if (!is_last[i])

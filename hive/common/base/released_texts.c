@@ -57,6 +57,20 @@ bool hive_released_detail_fits_success(const char *detail)
     return !*detail || starts_with(detail, LEFT_BEHIND) || starts_with(detail, OUTPUT_LOST);
 }
 
+enum failure_cause hive_released_failure_cause(const char *detail)
+{
+    static const char *const beginnings[CAUSE_COUNT] = {
+        [CAUSE_TIMEOUT] = "stopped after its timeout",
+        [CAUSE_CHECK] = "stopped because its health check failed",
+        [CAUSE_MEMORY] = "out of memory",
+        [CAUSE_INPUT] = "stopped because no 'hive run --pipe'",
+    };
+    for (enum failure_cause cause = CAUSE_TIMEOUT; cause < CAUSE_COUNT; cause++)
+        if (starts_with(detail, beginnings[cause]))
+            return cause;
+    return CAUSE_NONE;
+}
+
 enum hive_reason hive_released_reason(const char *text)
 {
     for (size_t i = 0; *text && i < sizeof reasons / sizeof *reasons; i++)

@@ -1,27 +1,85 @@
-/* Turns decisions into sentences. A service has one line for its start and two for a move, however many
- * instances it has: a decision that continues a line replaces that line. A list can lack old decisions, so
- * no sentence has a count. */
-#include <inttypes.h>
-#include <stdio.h>
+/* Chooses the lines about programs, so that the last line about each program agrees with its state.
+ *
+ * Three rules keep the lines few. A decision that continues a line replaces that line, so a service has one
+ * line for its start and two for a move, however many instances it has. A line about a passing state, such as
+ * waiting, is dropped when that state is over. And that a program runs is only news after a line that has
+ * left this in doubt. */
 #include <string.h>
 
 #include "client/decisions.h"
-#include "client/replication_events.h"
-#include "client/story.h"
 
 #define SECOND_US INT64_C(1000000)
 
 /* The longest pauses between two decisions of one line. */
 #define OF_SERVICE_US (2 * INT64_C(1000) * HIVE_RESTART_MOST_MS) /* its starts, or its failures */
-#define OF_JOBS_US    (10 * SECOND_US)                           /* failures of any jobs */
+#define OF_JOBS_US    (10 * SECOND_US)                           /* ends of any jobs */
 #define OF_DRONE_US   (60 * SECOND_US)                           /* moves from one drone, as in a drain */
 #define OF_DRONES_US  (2 * SECOND_US)                            /* moves from drones that failed together */
 
-#define NAMED_DRONES 4 /* a longer list is shortened */
+static bool has_ended_by_itself(const struct decision *decision)
+{
+    return decision->kind == DECISION_FAILED || decision->kind == DECISION_EXITED;
+}
+
+static bool is_recovery(const struct decision *decision)
+{
+    return decision->kind == DECISION_RUNNING || decision->kind == DECISION_SETTLED;
+}
+
+/* ---- which decisions have a line ---- */
 
 bool decision_has_line(const struct decision *decision)
 {
-    return decision->kind >= DECISION_STARTED;
+    return decision->kind >= DECISION_STARTED && decision->kind <= DECISION_FAILED;
+}
+
+/* Returns the last decision before `run` that has left in doubt whether the program runs. Returns NULL if all
+ * instances have run since. */
+static const struct decision *open_doubt(const struct decisions *decisions, const struct decision *run)
+{
+    for (const struct decision *earlier = run; earlier > decisions->items;) {
+        earlier--;
+        if (earlier->kind <= DECISION_OTHER || !decision_is_of_same_program(run, earlier))
+            continue;
+        bool is_good =
+            is_recovery(earlier) || earlier->kind == DECISION_STARTED || earlier->kind == DECISION_MOVED;
+        if (!is_good)
+            return earlier;
+        if (!earlier->is_unsettled)
+            break;
+    }
+    return NULL;
+}
+
+bool decisions_is_news(const struct decisions *decisions, const struct decision *decision)
+{
+    if (!is_recovery(decision))
+        return decision->kind >= DECISION_STARTED;
+    const struct decision *doubt = open_doubt(decisions, decision);
+    /* If a spare runs, the line follows when the old instance has stopped. */
+    return doubt && !(doubt->kind == DECISION_REASSIGNED && decision->is_unsettled);
+}
+
+bool decision_outdates(const struct decision *later, const struct decision *earlier)
+{
+    if (!decision_is_of_same_program(later, earlier))
+        return false;
+    if (earlier->kind == DECISION_WAITING)
+        return later->task == earlier->task || !later->is_unsettled;
+    if (!is_recovery(earlier) || later->time_us - earlier->time_us > OF_SERVICE_US)
+        return false;
+    return has_ended_by_itself(later) || is_recovery(later) || later->kind == DECISION_SUCCEEDED;
+}
+
+const struct decision *decisions_quoted_end(const struct decisions *decisions,
+                                            const struct decision *decision)
+{
+    const struct decision *end = is_recovery(decision) ? open_doubt(decisions, decision) : NULL;
+    for (const struct decision *part = end; part; part = decisions_previous_in_line(decisions, part)) {
+        if (!has_ended_by_itself(part) || !decision_is_of_same_program(decision, part))
+            return NULL;
+    }
+    return end;
 }
 
 /* ---- which decisions share a line ---- */
@@ -32,9 +90,8 @@ static bool is_about_drone(const struct decision *decision, const char *drone)
     return is_of_drone && strcmp(decision->drone, drone) == 0;
 }
 
-/* Returns the last decision before `end` that changed the state of this drone, or NULL. */
-static const struct decision *last_about_drone(const struct decisions *decisions, const struct decision *end,
-                                               const char *drone)
+const struct decision *decisions_last_about_drone(const struct decisions *decisions,
+                                                  const struct decision *end, const char *drone)
 {
     while (end > decisions->items) {
         if (is_about_drone(--end, drone))
@@ -43,236 +100,45 @@ static const struct decision *last_about_drone(const struct decisions *decisions
     return NULL;
 }
 
-static bool is_same_program(const struct decision *one, const struct decision *other)
+bool decision_is_of_same_program(const struct decision *one, const struct decision *other)
 {
     return one->service ? one->service == other->service : one->task == other->task;
 }
 
 /* Returns true if two steps of moves of one program belong together. */
-static bool is_same_move(const struct decisions *decisions, const struct decision *earlier,
-                         const struct decision *later)
+static bool is_same_move(const struct decision *earlier, const struct decision *later)
 {
     int64_t pause_us = later->time_us - earlier->time_us;
     if (later->kind == DECISION_REASSIGNED && later->term != earlier->term)
         return false; /* the line names one leader */
     if (strcmp(later->former, earlier->former) != 0)
         return pause_us <= OF_DRONES_US && strcmp(later->former, earlier->drone) != 0;
-    const struct decision *change = last_about_drone(decisions, later, later->former);
-    return pause_us <= OF_DRONE_US && (!change || change < earlier);
+    /* A drone that stops is removed between the moves of its instances. Only its return begins a new move. */
+    for (const struct decision *between = earlier; between < later; between++) {
+        if (between->kind == DECISION_DRONE_AVAILABLE && is_about_drone(between, later->former))
+            return false;
+    }
+    return pause_us <= OF_DRONE_US;
 }
 
 const struct decision *decisions_previous_in_line(const struct decisions *decisions,
                                                   const struct decision *decision)
 {
-    bool is_failed_job = decision->kind == DECISION_FAILED && !decision->service;
-    for (const struct decision *earlier = decision; earlier > decisions->items;) {
+    bool is_end = has_ended_by_itself(decision) || decision->kind >= DECISION_STOPPED;
+    /* The instances that run again after the same doubt share a line. */
+    const struct decision *doubt = is_recovery(decision) ? open_doubt(decisions, decision) : NULL;
+    for (const struct decision *earlier = decision; earlier > decisions->items && earlier != doubt;) {
         earlier--;
         int64_t pause_us = decision->time_us - earlier->time_us;
         if (earlier->kind != decision->kind)
             continue;
-        if (is_failed_job && !earlier->service && pause_us <= OF_JOBS_US)
+        if (is_end && !decision->service && !earlier->service && pause_us <= OF_JOBS_US)
             return earlier;
-        if (!is_same_program(decision, earlier))
+        if (!decision_is_of_same_program(decision, earlier))
             continue;
         if (decision->former[0])
-            return is_same_move(decisions, earlier, decision) ? earlier : NULL;
+            return is_same_move(earlier, decision) ? earlier : NULL;
         return pause_us <= OF_SERVICE_US ? earlier : NULL;
     }
     return NULL;
-}
-
-/* ---- lists of drones ---- */
-
-/* The first drones of a line, in the order of their names. The last place only shows that there are more. */
-struct drone_names {
-    const char *items[NAMED_DRONES + 1];
-    int count;
-};
-
-static void add_name(struct drone_names *names, const char *name)
-{
-    int at = 0;
-    while (at < names->count && strverscmp(names->items[at], name) < 0)
-        at++;
-    if (at > NAMED_DRONES || (at < names->count && strcmp(names->items[at], name) == 0))
-        return;
-    if (names->count <= NAMED_DRONES)
-        names->count++;
-    for (int i = names->count - 1; i > at; i--)
-        names->items[i] = names->items[i - 1];
-    names->items[at] = name;
-}
-
-/* Appends "d1", "d1, d2 and d3", or "d1, d2, d3 and other drones". */
-static void append_names(struct hive_buffer *text, const struct drone_names *names)
-{
-    bool has_more = names->count > NAMED_DRONES;
-    int count = has_more ? NAMED_DRONES : names->count;
-    for (int i = 0; i < count; i++) {
-        bool is_last = i == count - 1;
-        if (i > 0)
-            hive_buffer_append_text(text, is_last ? " and " : ", ");
-        hive_buffer_append_text(text, is_last && has_more ? "other drones" : names->items[i]);
-    }
-}
-
-/* ---- leaders and faults ---- */
-
-/* Returns the name of the queen that led in this term, or NULL if the story does not have it. */
-static const char *leader_of(const struct hive_story *story, uint64_t term)
-{
-    const struct hive_event *win = story_last_before(story, story_end(story), HIVE_EVENT_LEADER, NULL, term);
-    if (win)
-        return win->node;
-    const struct hive_event *follows =
-        story_last_before(story, story_end(story), HIVE_EVENT_FOLLOWS, NULL, term);
-    return follows && follows->peer[0] ? follows->peer : NULL;
-}
-
-static bool is_on_link(const struct hive_event *links, const char *one, const char *other)
-{
-    return story_has_name(links->node, one) && story_has_name(links->peer, other);
-}
-
-/* Returns the launcher's last event about the process of the removed drone before its removal, if that event
- * is a fault. Otherwise returns the cut between the drone and the leader, if there is one, or NULL. */
-static const struct hive_event *fault_before(const struct hive_story *story, const struct decision *removal)
-{
-    const char *drone = removal->drone, *leader = leader_of(story, removal->term);
-    const struct hive_event *of_process = NULL, *of_link = NULL;
-    for (const struct hive_event *event = story->items; event < story_end(story); event++) {
-        if (event->time_us > removal->time_us)
-            break;
-        if (event_is_in(event->kind, EVENTS_OF_PROCESSES) && strcmp(event->node, drone) == 0)
-            of_process = event;
-        else if (leader && event_is_in(event->kind, EVENTS_OF_LINKS) &&
-                 (is_on_link(event, drone, leader) || is_on_link(event, leader, drone)))
-            of_link = event;
-    }
-    if (of_process && of_process->kind != HIVE_EVENT_RUN && of_process->kind != HIVE_EVENT_RESUMED)
-        return of_process;
-    return of_link && of_link->kind == HIVE_EVENT_CUT ? of_link : NULL;
-}
-
-/* Returns the assignment that began this move, or NULL if the list lacks it. */
-static const struct decision *assignment_of(const struct decisions *decisions, const struct decision *move)
-{
-    for (const struct decision *earlier = move; earlier > decisions->items;) {
-        earlier--;
-        if (earlier->kind == DECISION_REASSIGNED && earlier->task == move->task)
-            return earlier;
-    }
-    return NULL;
-}
-
-/* Appends what had happened to the former drone when the leader chose the new one, as in ", 3.9 s after d1
- * was killed". Appends nothing if the drone was available then, as when a service spreads out again. */
-static void append_cause(struct hive_buffer *text, const struct decisions *decisions,
-                         const struct decision *move, const struct hive_story *story)
-{
-    static const char *const by_launcher[EVENT_ALL_KINDS] = {
-        [HIVE_EVENT_KILLED] = "was killed", [HIVE_EVENT_TERMINATED] = "was stopped",
-        [HIVE_EVENT_DIED] = "died",         [HIVE_EVENT_PAUSED] = "was paused",
-        [HIVE_EVENT_CUT] = "was cut off",
-    };
-    static const char *const by_leader[] = {
-        [DECISION_DRONE_LOST] = "was declared lost",
-        [DECISION_DRONE_STOPPED] = "had stopped",
-        [DECISION_DRONE_DRAINED] = "began to drain",
-    };
-    const struct decision *assignment = assignment_of(decisions, move);
-    const struct decision *change = assignment ? last_about_drone(decisions, assignment, move->former) : NULL;
-    if (!change || change->kind == DECISION_DRONE_AVAILABLE)
-        return;
-    const char *fate = by_leader[change->kind];
-    int64_t since_us = change->time_us;
-    const struct hive_event *fault =
-        change->kind == DECISION_DRONE_DRAINED ? NULL : fault_before(story, change);
-    if (fault) {
-        fate = by_launcher[fault->kind];
-        since_us = fault->time_us;
-    }
-    hive_buffer_format(text, ", %.1f s after %s %s", (double)(move->time_us - since_us) / SECOND_US,
-                       move->former, fate);
-}
-
-/* ---- sentences ---- */
-
-/* What the decisions of one line have in common. */
-struct line {
-    const struct decision *first, *last;
-    struct drone_names drones, formers;
-    bool has_other_programs;
-};
-
-static void describe_assignment(struct hive_buffer *text, const struct line *line,
-                                const struct hive_story *story)
-{
-    const char *leader = leader_of(story, line->last->term);
-    if (leader)
-        hive_buffer_format(text, "leader %s", leader);
-    else
-        hive_buffer_format(text, "the leader of term %" PRIu64, line->last->term);
-    hive_buffer_format(text, " decided: %s goes to ", line->last->name);
-    append_names(text, &line->drones);
-    if (line->first == line->last)
-        hive_buffer_format(text, " (log entry %" PRIu64, line->last->index);
-    else
-        hive_buffer_format(text, " (log entries %" PRIu64 " to %" PRIu64, line->first->index,
-                           line->last->index);
-    hive_buffer_append_text(text, ", on a majority)");
-}
-
-static void describe_failure(struct hive_buffer *text, const struct line *line)
-{
-    const struct decision *last = line->last;
-    if (line->has_other_programs)
-        hive_buffer_format(text, "several jobs have failed, last %s on %s", last->name, last->drone);
-    else if (line->first != last)
-        hive_buffer_format(text, "%s has failed several times, last on %s", last->name, last->drone);
-    else
-        hive_buffer_format(text, "%s has failed on %s", last->name, last->drone);
-    if (last->signal)
-        hive_buffer_format(text, " with signal %d", last->signal);
-    else if (last->exit_code)
-        hive_buffer_format(text, " with exit code %d", last->exit_code);
-}
-
-void decisions_describe(const struct decisions *decisions, const struct decision *decision,
-                        const struct hive_story *story, char *text, size_t bytes)
-{
-    struct hive_buffer sentence = {0};
-    struct line line = {.first = decision, .last = decision};
-    const struct decision *part = decision;
-    do {
-        line.first = part;
-        line.has_other_programs |= !is_same_program(decision, part);
-        add_name(&line.drones, part->drone);
-        add_name(&line.formers, part->former);
-    } while ((part = decisions_previous_in_line(decisions, part)));
-    switch (decision->kind) {
-    case DECISION_STARTED:
-        hive_buffer_format(&sentence, "%s has started on ", decision->name);
-        append_names(&sentence, &line.drones);
-        break;
-    case DECISION_REASSIGNED:
-        describe_assignment(&sentence, &line, story);
-        break;
-    case DECISION_MOVED:
-        hive_buffer_format(&sentence, "%s has moved %sfrom ", decision->name,
-                           decision->is_partial ? "in part " : "");
-        append_names(&sentence, &line.formers);
-        hive_buffer_append_text(&sentence, " to ");
-        append_names(&sentence, &line.drones);
-        append_cause(&sentence, decisions, decision, story);
-        break;
-    case DECISION_FAILED:
-        describe_failure(&sentence, &line);
-        break;
-    default:
-        hive_buffer_format(&sentence, "%s", decision->text);
-        break;
-    }
-    snprintf(text, bytes, "%s", sentence.data);
-    hive_buffer_finish(&sentence);
 }

@@ -19,8 +19,18 @@ const char *const decision_names[] = {
     [DECISION_REASSIGNED] = "program-reassigned",
     [DECISION_MOVED] = "program-moved",
     [DECISION_FAILED] = "program-failed",
+    [DECISION_EXITED] = "program-exited",
+    [DECISION_WAITING] = "program-waiting",
+    [DECISION_RUNNING] = "program-running",
+    [DECISION_SETTLED] = "program-settled",
+    [DECISION_STOPPED] = "program-stopped",
+    [DECISION_LOST] = "program-lost",
+    [DECISION_SUCCEEDED] = "program-succeeded",
     NULL,
 };
+
+/* In the order of enum failure_cause. */
+static const char *const cause_names[] = {"", "timeout", "check", "memory", "input", NULL};
 
 #define DECISION(member) HIVE_JSON_AT(struct decision, member)
 #define ANSWER(member)   HIVE_JSON_AT(struct decisions_answer, member)
@@ -40,6 +50,9 @@ const struct hive_json_field decision_fields[] = {
     {"partial",   HIVE_JSON_FLAG,   DECISION(is_partial)},
     {"exit_code", HIVE_JSON_INT,    DECISION(exit_code)},
     {"signal",    HIVE_JSON_INT,    DECISION(signal)},
+    {"cause",     HIVE_JSON_CHOICE, DECISION(cause),   .names = cause_names},
+    {"unsettled", HIVE_JSON_FLAG,   DECISION(is_unsettled)},
+    {"address",   HIVE_JSON_TEXT,   DECISION(address)},
     {"text",      HIVE_JSON_TEXT,   DECISION(text)},
     {0},
 };

@@ -5,6 +5,7 @@
 #ifndef CLIENT_DECISIONS_H
 #define CLIENT_DECISIONS_H
 
+#include "base/released_texts.h"
 #include "hive/events.h"
 
 /* Only the names are sent and stored. */
@@ -23,6 +24,14 @@ enum decision_kind {
     DECISION_REASSIGNED, /* the leader has chosen `drone` for a program that last ran on `former` */
     DECISION_MOVED,      /* that program runs on `drone`, and `former` has stopped it or is given up */
     DECISION_FAILED,     /* an attempt has failed */
+    DECISION_EXITED,     /* a program that should keep running has exited with 0 */
+    DECISION_WAITING,    /* an attempt was stopped or lost, and the program waits for its next one */
+    DECISION_RUNNING,    /* the program runs on `drone`, and that is neither its start nor a move */
+    DECISION_SETTLED,    /* all instances of the service run, as after the stop of one that kept failing */
+    DECISION_STOPPED,    /* a job, or the last instance of a service, has stopped on request */
+    DECISION_LOST,       /* a job was lost, and gets no other attempt */
+    DECISION_SUCCEEDED,  /* a job has succeeded, but not at its first attempt */
+    DECISION_KINDS
 };
 extern const char *const decision_names[]; /* ends with NULL */
 
@@ -40,8 +49,13 @@ struct decision {
     char name[DECISION_NAME_BYTES], drone[DECISION_NAME_BYTES], former[DECISION_NAME_BYTES];
     /* Of a move: other instances of the service have to leave `former`, and do not run elsewhere yet. */
     bool is_partial;
+    /* After this entry, the service has an instance that is not ready, or too few or too many instances. */
+    bool is_unsettled;
+    /* Of a decision about a drone: its address. */
+    char address[HIVE_ADDRESS_BYTES];
     /* How a failed program has ended. Both are 0 if it could not be started. */
     int exit_code, signal;
+    enum failure_cause cause;
     /* What the entry does, in a few words. */
     char text[DECISION_TEXT_BYTES];
 };
@@ -78,14 +92,34 @@ struct decisions_answer {
 };
 extern const struct hive_json_field decisions_answer_fields[];
 
-/* ---- decision_lines.c: the lines that hivetop and 'launcher events' show ---- */
+/* ---- decision_lines.c: which lines hivetop and 'launcher events' show ---- */
 
-/* Returns true if people are told of this decision. */
+/* Returns true if the decision is a start, a step of a move, or a failure. */
 bool decision_has_line(const struct decision *decision);
+
+/* Returns true if people are told of this decision of the list. */
+bool decisions_is_news(const struct decisions *decisions, const struct decision *decision);
+
+bool decision_is_of_same_program(const struct decision *one, const struct decision *other);
+
+/* Returns the last decision before `end` that changed the state of this drone, or NULL. */
+const struct decision *decisions_last_about_drone(const struct decisions *decisions,
+                                                  const struct decision *end, const char *drone);
+
+/* Returns true if the line of `earlier` describes a passing state, and the line of `later` ends that state.
+ * The earlier line is then dropped. */
+bool decision_outdates(const struct decision *later, const struct decision *earlier);
+
+/* Returns the failure or exit that the line of `decision` repeats, as in "nap runs again on d2; it has failed
+ * on d1", or NULL. People do not need the line of that failure any more, but scripts still get it. */
+const struct decision *decisions_quoted_end(const struct decisions *decisions,
+                                            const struct decision *decision);
 
 /* Returns the earlier decision of the list whose line `decision` takes over, or NULL if it begins a line. */
 const struct decision *decisions_previous_in_line(const struct decisions *decisions,
                                                   const struct decision *decision);
+
+/* ---- decision_sentences.c ---- */
 
 /* Writes the sentence of the line that ends with `decision`. The story names the leader and the fault that
  * came before, and must be on the same clock as the decisions. */

@@ -1,6 +1,7 @@
 """What hivetop and `launcher events` say about programs, compared with the programs' own record. Each run of a program writes
 its drone, its start and its end to a file. The test kills, pauses, cuts, stops, drains and restarts drones, kills leaders and
-updates the service at random, and judges every line and the picture by that file.
+updates the service at random, and judges every line and the picture by that file. Whenever the cluster has settled, the
+last line about the service must also agree with `hive tasks`, and no warning of an old copy may be left standing.
 
 HIVE_TURMOIL_SECONDS=120 makes the random test longer, and HIVE_TURMOIL_SEED repeats the steps that a failed test has printed."""
 
@@ -15,6 +16,7 @@ import time
 
 import pytest
 from cluster import SLOWNESS, await_, call, hive
+from last_lines import await_agreement
 from programs import IMPATIENT
 from stoppable import stoppable
 from terminal import HIVETOP, NOWHERE, run_hivetop
@@ -28,6 +30,7 @@ NAMES = r"(d\d(?:(?:, | and )d\d)*)"
 STARTED = re.compile(rf"nap has started on {NAMES}$")
 DECIDED = re.compile(rf"(?:leader (q\d)|the leader of term \d+) decided: nap goes to {NAMES} \(log entr(?:y|ies) (\d+).*")
 MOVED = re.compile(rf"nap has moved (?:in part )?from {NAMES} to {NAMES}(?:, ([\d.]+) s after (d\d) (.*))?$")
+OLD_COPY = re.compile(r"the old cop(?:y|ies) on (d\d) ha(?:s|ve) ended$")
 FATES = {"kill": "was killed", "pause": "was paused", "partition": "was cut off", "stop": "was stopped", "drain": "began to drain"}
 
 
@@ -116,8 +119,14 @@ class World:
 
     def lines(self):
         """The lines about nap that hivetop shows now, as (time, text)."""
+        return lines_of(self.last_frame())
+
+    def last_frame(self):
         last = (self.folder / "frames").read_text().split("\n")[-2:-1]
-        return lines_of(json.loads(last[0])) if last else []
+        return json.loads(last[0]) if last else {"events": []}
+
+    def texts(self):
+        return [event["text"] for event in self.last_frame()["events"]]
 
     def launcher_events(self):
         return json.loads(self.state.run("events", "--json").stdout)["events"]
@@ -151,7 +160,7 @@ class World:
 
 
 def lines_of(frame):
-    return [(event["time_ms"] / 1000, event["text"]) for event in frame["events"] if re.search(r"\bnap (has|goes)", event["text"])]
+    return [(event["time_ms"] / 1000, event["text"]) for event in frame["events"] if re.search(r"\bnap (has|goes)|old cop", event["text"])]
 
 
 def names(text):
@@ -186,6 +195,11 @@ def judge_decision(world, leader, drones, index):
     assert leader in (None, world.leaders.get(entries[0]["term"], leader))
 
 
+def judge_old_copy(world, moment, drone):
+    """A run on that drone has ended."""
+    assert any(run.drone == drone and run.end and run.end <= moment + CLOCKS_S for run in world.runs())
+
+
 def judge_all_lines(world):
     frames = world.frames()
     world.leaders = {node["term"]: node["name"] for frame in frames for node in frame["queens"]
@@ -199,6 +213,8 @@ def judge_all_lines(world):
             assert set(names(found[1])) <= {run.drone for run in world.runs() if run.start <= moment + CLOCKS_S}
         elif found := DECIDED.match(text):
             judge_decision(world, *found.groups())
+        elif found := OLD_COPY.match(text):
+            judge_old_copy(world, moment, found[1])
         else:
             judge_move(world, moment, *MOVED.match(text).groups())
 
@@ -225,6 +241,13 @@ def break_drone(world, verb, drone, kills_leader):
 def await_rest(world, replicas=3):
     await_(lambda: sum(world.alive().values()) == replicas, "the old copies have ended")
     world.await_true_picture()
+    await_agreement(world.state, shown_lines=lambda _: world.texts())
+
+    def is_in_doubt(drone):
+        texts = [text for text in world.texts() if drone in names(text) and re.search("may still run|old cop|reachable again", text)]
+        return texts and "may still run" in texts[-1]
+
+    await_(lambda: not any(map(is_in_doubt, DRONES)), "a line says what has become of the programs of each lost drone")
 
 
 @pytest.fixture
@@ -292,6 +315,8 @@ def test_a_move_is_two_lines_in_hivetop_the_launcher_and_a_recording(open_world)
     world.terminal.press("v")
     world.await_true_picture(silent="d1")
     world.repair(fault)
+    await_(lambda: "the old copies on d1 have ended" in world.texts(), "a line has the end of the old copies")
+    assert not world.alive()["d1"]
     judge_all_lines(world)
 
 

@@ -45,6 +45,18 @@ TEST(a_decision_that_continues_a_line_replaces_it)
     assert_shows(scene, "nap has started on d1 and d2");
 }
 
+TEST(a_crash_loop_has_one_line_on_the_main_screen)
+{
+    for (uint64_t index = 11; index < 20; index += 2) {
+        decide(&scene->model, index, DECISION_FAILED, "d1", "");
+        assert_int_equal(count_events(&scene->model, "nap"), 1);
+        assert_shows(scene, "nap has failed");
+        decide(&scene->model, index + 1, DECISION_RUNNING, "d2", "");
+        assert_shows(scene, "nap runs again on d2; it has failed");
+        assert_null(strstr(screen_text(scene, 80, 24, false), "nap has failed"));
+    }
+}
+
 TEST(the_decisions_of_another_cluster_at_the_same_addresses_begin_anew)
 {
     struct node *leader = scene->model.nodes[0];

@@ -122,15 +122,22 @@ static void happen(enum hive_event_kind kind, const char *node, const char *peer
     hive_story_add(&story, &event);
 }
 
+static bool replaces(const struct decision *later, const struct decision *earlier)
+{
+    return decisions_is_news(&decisions, later) &&
+           (decisions_previous_in_line(&decisions, later) == earlier || decision_outdates(later, earlier) ||
+            decisions_quoted_end(&decisions, later) == earlier);
+}
+
 /* Returns the lines after the decision with the index `after`, each with its line end. */
 static const char *lines_after(uint64_t after)
 {
     static char lines[2048];
     lines[0] = '\0';
     for (const struct decision *one = decisions.items; one < decisions.items + decisions.count; one++) {
-        bool is_last = decision_has_line(one) && one->index > after;
+        bool is_last = decisions_is_news(&decisions, one) && one->index > after;
         for (const struct decision *later = one + 1; later < decisions.items + decisions.count; later++)
-            is_last &= !decision_has_line(later) || decisions_previous_in_line(&decisions, later) != one;
+            is_last &= !is_last || !replaces(later, one);
         if (!is_last)
             continue;
         size_t used = strlen(lines);
@@ -174,7 +181,7 @@ TEST(a_program_has_moved_only_once_it_runs_on_the_new_drone)
     uint64_t since, instance = settled_instance(&since);
     happen(HIVE_EVENT_KILLED, "d1", "");
     lose("d1", instance);
-    assert_string_equal(lines_after(since), "");
+    assert_string_equal(lines_after(since), "an instance of nap waits to run again, and was last on d1\n");
     give(instance, "d3");
     assert_string_equal(lines_after(since),
                         "leader q4 decided: nap goes to d3 (log entry 11, on a majority)\n");
@@ -230,7 +237,7 @@ TEST(a_return_to_the_same_drone_is_no_move)
     lose("d1", instance);
     add_drone("d1");
     run_on(instance, "d1");
-    assert_string_equal(lines_after(since), "");
+    assert_string_equal(lines_after(since), "nap runs again on d1\n");
 }
 
 TEST(a_spare_completes_a_move_when_the_old_instance_has_stopped)
@@ -277,7 +284,54 @@ TEST(jobs_that_succeed_leave_nothing_and_those_that_fail_share_a_line)
     for (int i = 0; i < 1000; i++)
         report(run_on(create(i % 2 ? "odd" : "even", 0), "d2"), "d2", FSM_TASK_FAILED);
     assert_in_range(decisions.count, DECISIONS_KEPT * 3 / 4, DECISIONS_KEPT);
-    assert_string_equal(lines_after(0), "several jobs have failed, last odd on d2 with exit code 3\n");
+    assert_string_equal(lines_after(0),
+                        "several jobs have failed, last odd on d2 with exit code 3; earlier even and odd\n");
+}
+
+TEST(a_service_runs_in_part_until_its_last_instance_runs_again)
+{
+    uint64_t service = create("nap", 2), first = run_on(step(service, FSM_STEP_START, 0), "d1");
+    uint64_t second = run_on(step(service, FSM_STEP_START, 0), "d2"), since = fsm_applied_index(fsm);
+    report(first, "d1", FSM_TASK_LOST);
+    report(second, "d2", FSM_TASK_FAILED);
+    run_on(first, "d1");
+    assert_string_equal(lines_after(since),
+                        "nap runs again in part on d1; it has failed on d2 with exit code 3\n");
+    run_on(second, "d3");
+    assert_string_equal(lines_after(since),
+                        "nap runs again on d1 and d3; it has failed on d2 with exit code 3\n");
+}
+
+TEST(a_job_that_a_drone_has_not_taken_succeeds_without_a_line)
+{
+    uint64_t job = create("job", 0);
+    give(job, "d1");
+    report(job, "d1", FSM_TASK_PENDING);
+    report(run_on(job, "d2"), "d2", FSM_TASK_SUCCEEDED);
+    assert_string_equal(lines_after(0), "");
+}
+
+TEST(a_failure_names_the_cause_for_which_hive_has_ended_the_program)
+{
+    static const char *const cases[][2] = {
+        {"out of memory: it has reached its limit", "job has failed on d1: it ran out of memory\n"},
+        {"stopped because no 'hive run --pipe' has sent the rest of its input",
+         "job has failed on d1: its input was cut off\n"},
+        {"ended by SIGKILL", "job has failed on d1 with signal 9\n"},
+    };
+    for (size_t i = 0; i < COUNT(cases); i++) {
+        set_up();
+        uint64_t job = run_on(create("job", 0), "d1");
+        decide((struct fsm_command){.type = FSM_TASK_REPORT,
+                                    .task = job,
+                                    .drone = address_of("d1"),
+                                    .attempt = 1,
+                                    .state = FSM_TASK_FAILED,
+                                    .detail = bytes_of(cases[i][0]),
+                                    .exit_code = FSM_NO_EXIT_CODE,
+                                    .signal = 9});
+        assert_string_equal(lines_after(0), cases[i][1]);
+    }
 }
 
 TEST(a_refused_command_is_no_decision)

@@ -1,0 +1,106 @@
+"""Judges whether the last line about each program agrees with `hive tasks`. The judge reads the lines as a user does, and knows
+nothing of the decisions behind them."""
+
+import json
+import re
+
+from cluster import await_, hive
+from terminal import run_hivetop
+
+# What a line claims about its program. The first pattern that matches counts.
+CLAIMS = {
+    "partly running": r"in part",
+    "running": r"has started|has moved|runs again|runs with all| reachable again|is complete",
+    "unreachable": r"unreachable",
+    "waiting": r"waits to run",
+    "failed": r"(has|have) failed",
+    "exited": r"has exited|does not stay up",
+    "lost": r"(was|were) lost",
+    "stopped": r"(has|have) stopped|scaled from \d+ to 0",
+    "succeeded": r"(has|have) succeeded",
+}
+
+
+def claim_of(line):
+    return next((claim for claim, pattern in CLAIMS.items() if re.search(pattern, line)), None)
+
+
+def state_of(task):
+    """The word of CLAIMS for a job or an instance."""
+    if task.get("unreachable"):
+        return "unreachable"
+    if task["state"] != "pending":
+        return task["state"]
+    if not task.get("restart_at_ms"):
+        return "waiting"
+    return "failed" if task.get("detail") else "exited"
+
+
+def about(name, lines):
+    """The lines about the state of a program. Its old copies are no part of that state."""
+    return [line for line in lines if re.search(rf"(?<![\w-]){name}(?![\w-])", line) and "old cop" not in line]
+
+
+def agrees(line, program, tasks):
+    """Whether `line`, which is None if the program has no line, may be the last one about the program."""
+    parts = [program]
+    if program["state"] == "service":
+        parts = [task for task in tasks if task.get("service") == program["id"] and not task.get("finished_at_ms")]
+    states = {state_of(task) for task in parts} or {"stopped"}
+    if line is None:
+        return program["state"] != "service" and states <= {"running", "succeeded"}
+    place = re.search(r"runs again (?:in part )?on (d\d+)", line)
+    if place and place[1] not in [task.get("drone_name") for task in parts]:
+        return False
+    if "running" in states and len(states) > 1:
+        states = states - {"running"} | {"partly running"}
+    return claim_of(line) in states
+
+
+def objections(lines, tasks):
+    """What is wrong with these lines of a cluster that has settled."""
+    found = [f"an address: {line}" for line in lines if claim_of(line) and re.search(r"\d:\d{4}", line)]
+    for task in tasks:
+        if task.get("service"):
+            found += [f"the id of an instance: {line}" for line in about(task["id"], lines) if "hive logs" not in line]
+            continue
+        name = task.get("name") or task["id"]
+        last = [None, *about(name, lines)][-1]
+        if not last and task.get("finished_at_ms"):  # a line about many jobs names only some of them
+            last = next((line for line in lines if line.endswith("and others") and claim_of(line) == task["state"]), None)
+        if not agrees(last, task, tasks):
+            found.append(f"the last line about {name}: {last}")
+    return found
+
+
+def listed_tasks(state):
+    return json.loads(hive("tasks", "--json", environment=state.environment).stdout)["tasks"]
+
+
+def launcher_lines(state):
+    return [line.split("  ", 1)[1] for line in state.order("events").splitlines()]
+
+
+def hivetop_lines(state):
+    """The lines of a hivetop that is started now."""
+    return [event["text"] for event in json.loads(run_hivetop("--json", environment=state.environment).stdout)["events"]]
+
+
+def await_agreement(state, is_settled=lambda tasks: True, shown_lines=hivetop_lines):
+    """Waits until the tasks have settled, and the lines of the launcher and of hivetop agree with them. Returns the launcher's."""
+    seen = {}
+
+    def agree():
+        seen["tasks"] = tasks = listed_tasks(state)
+        if not is_settled(tasks):
+            return False
+        seen["lines"] = launcher_lines(state)
+        seen["objections"] = objections(seen["lines"], tasks) or objections(shown_lines(state), tasks)
+        return not seen["objections"]
+
+    try:
+        await_(agree, "the last lines agree with the tasks")
+    except AssertionError as error:
+        states = [(task["id"], task.get("drone_name"), state_of(task)) for task in seen["tasks"]]
+        raise AssertionError(f"{error}: {seen.get('objections')}\n{states}\n" + "\n".join(seen.get("lines", ()))) from None
+    return seen["lines"]
