@@ -20,6 +20,8 @@
 #define COMMITS_MIN        60
 #define SCRIPT_COMMITS_MIN 10
 
+#define SHORT_ELECTION_ROWS 6 /* the headings and four steps */
+
 static void make_rows(struct view *view)
 {
     for (int panel = UI_PANEL_QUEENS; panel <= UI_PANEL_DRONES; panel++) {
@@ -115,7 +117,7 @@ static bool may_have_tasks(const struct view *view)
 }
 
 /* Returns true if a service has started or a program has moved since the last step of the election or write.
- * On a small screen, that diagram must then leave the events their last two lines. */
+ * On a small screen, the events then keep two lines: an election gets shorter, and a write may give way. */
 static bool has_newer_move(const struct view *view)
 {
     const struct election *election = view->election.election;
@@ -162,7 +164,12 @@ static void place_panels(const struct view *view, struct ui *ui, int columns, in
         content.lacks_drones = false;
     }
     view_measure_election(view, &content);
-    content.is_election_new &= !has_newer_move(view);
+    if (content.is_election_new && has_newer_move(view)) {
+        if (view->election.write->count)
+            content.is_election_new = false;
+        else
+            content.election_rows_min = MIN(content.election_rows_min, SHORT_ELECTION_ROWS);
+    }
     panels_make(columns, rows, &content, panels); /* the first pass finds how many events are visible */
     content.event_columns = view_events_columns(view, panels->events.rows);
     panels_make(columns, rows, &content, panels);

@@ -63,6 +63,21 @@ TEST(an_election_unfolds_within_three_seconds_below_live_tables)
     assert_false(is_moving(scene));
 }
 
+TEST(a_long_election_shares_a_small_screen_with_a_later_move)
+{
+    struct decision move = {
+        .index = 19, .kind = DECISION_MOVED, .task = 8, .name = "nap", .drone = "d3", .former = "d1"};
+    move.time_us = (FIXTURE_UNIX_MS + 5000) * 1000;
+    elect(scene);
+    add(scene, 6, 4, HIVE_EVENT_CANDIDATE, 2, 3);
+    add(scene, 6, 5, HIVE_EVENT_CANDIDATE, 2, 3);
+    go_to(scene, 5000);
+    model_take_decisions(&scene->model, scene->model.nodes[0], &move, 1);
+    ui_set_status(&scene->ui, &scene->model, EVENT_INFO, "a notice takes a row");
+    assert_shows(scene, "q1 wins and leads term 3");
+    assert_shows(scene, "nap has moved");
+}
+
 TEST(the_replay_can_be_held_and_stepped_and_ends_in_the_present)
 {
     elect(scene);
