@@ -14,7 +14,7 @@
 #pragma GCC poison strcpy strcat strncpy strncat sprintf vsprintf strtok atoi atol atoll atof gets
 #pragma GCC poison localtime gmtime ctime asctime system tmpnam mktemp
 
-/* The MIN and MAX of <sys/param.h> evaluate one argument twice, which goes wrong with `steps++` or a clock.
+/* The MIN and MAX of the C library evaluate one argument twice, which goes wrong with `steps++` or a clock.
  * These replacements evaluate each argument once, and have the same result type. __COUNTER__ gives the
  * variables of nested calls different names. */
 #undef MIN
