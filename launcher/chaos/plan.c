@@ -27,6 +27,7 @@
 #define LEADER_CHANCE 40   /* percent of the faults for one queen that are for the leader */
 
 #define MAJORITY_LOSS_MS 6000 /* longer than the queens' default timeout for a request */
+#define MAJORITY_LATE_MS 3000 /* from the first fault to the outage of the majority, after a calm start */
 #define MAJORITY_KINDS   (1U << CHAOS_KILL | 1U << CHAOS_PAUSE | 1U << CHAOS_STOP | 1U << CHAOS_CUT)
 
 #define FAULTS_PER_LEADER_CUT 6
@@ -249,26 +250,47 @@ static uint64_t draw_majority(struct drawing *drawing, int64_t until_ms)
     return away & ~settings->down;
 }
 
-/* Adds an outage of the majority as the plan's first fault, so that no other fault can prevent it. The
- * outage lasts at most a third of the run, since a run without acknowledged writes has no verdict. */
+/* Returns the time at which the outage of the majority begins. */
+static int64_t majority_loss_at_ms(const struct chaos_plan *plan, const struct chaos_settings *settings)
+{
+    if (settings->start == CHAOS_START_CHOSEN)
+        return settings->first_fault_ms;
+    if (settings->start == CHAOS_START_CALM)
+        return (plan->count ? plan->faults[0].at_ms : 0) + MAJORITY_LATE_MS;
+    return MIN(settings->every_ms, settings->for_ms) / 3;
+}
+
+/* Inserts the outage `loss` at its time. A queen can have only one fault at a time, so the earlier faults
+ * that may be for one of its victims end when the outage begins. */
+static void insert_majority_loss(struct chaos_plan *plan, const struct chaos_fault *loss)
+{
+    size_t place = 0;
+    for (; place < plan->count && plan->faults[place].at_ms < loss->at_ms; place++) {
+        struct chaos_fault *earlier = &plan->faults[place];
+        if (earlier->is_leader || earlier->victims & loss->victims)
+            earlier->until_ms = MIN(earlier->until_ms, loss->at_ms);
+    }
+    memmove(plan->faults + place + 1, plan->faults + place, (plan->count - place) * sizeof *plan->faults);
+    plan->faults[place] = *loss;
+    plan->count++;
+}
+
+/* Adds an outage of the majority. The outage lasts at most a third of the run, since a run without
+ * acknowledged writes has no verdict. */
 static void add_majority_loss(struct drawing *drawing)
 {
     const struct chaos_settings *settings = drawing->settings;
     struct chaos_plan *plan = drawing->plan;
-    int64_t third_ms = settings->for_ms / 3, lead_ms = settings->every_ms / 3;
-    struct chaos_fault loss = {.kind = draw_kind(drawing, settings->kinds & MAJORITY_KINDS),
+    struct chaos_fault loss = {.at_ms = majority_loss_at_ms(plan, settings),
+                               .kind = draw_kind(drawing, settings->kinds & MAJORITY_KINDS),
                                .takes_majority = true};
     if (loss.kind == CHAOS_CUT)
         loss.way = CHAOS_ALL_WAYS; /* or the victims would be a majority themselves */
-    if (!settings->starts_at_once)
-        loss.at_ms = lead_ms < third_ms ? lead_ms : third_ms;
-    loss.until_ms = loss.at_ms + (MAJORITY_LOSS_MS < third_ms ? MAJORITY_LOSS_MS : third_ms);
-    if (settings->starts_at_once) /* the user's command waits for the majority, and so do its faults */
+    loss.until_ms = loss.at_ms + MIN(MAJORITY_LOSS_MS, settings->for_ms / 3);
+    if (settings->start == CHAOS_START_CHOSEN)
         move_faults(plan, loss.until_ms + settings->every_ms);
     loss.victims = draw_majority(drawing, loss.until_ms);
-    memmove(plan->faults + 1, plan->faults, plan->count * sizeof *plan->faults);
-    plan->faults[0] = loss;
-    plan->count++;
+    insert_majority_loss(plan, &loss);
 }
 
 void chaos_plan_make(struct chaos_plan *plan, const struct chaos_settings *settings)
@@ -280,8 +302,8 @@ void chaos_plan_make(struct chaos_plan *plan, const struct chaos_settings *setti
     bool has_majority = settings->queens - count_bits(settings->down) > settings->queens / 2;
     if (settings->is_harsh && has_majority && settings->kinds & MAJORITY_KINDS)
         add_majority_loss(&drawing);
-    else if (settings->starts_at_once)
-        move_faults(plan, 0);
+    else if (settings->start == CHAOS_START_CHOSEN)
+        move_faults(plan, settings->first_fault_ms);
 }
 
 bool chaos_plan_tests_reads(const struct chaos_plan *plan, const struct chaos_settings *settings)

@@ -38,7 +38,20 @@ struct chaos_fault {
     enum chaos_way way;
     int64_t delay_ms, jitter_ms;
     int percent;
-    bool takes_majority; /* it is the first fault of a harsh plan */
+    bool takes_majority; /* it is the outage of the majority that a harsh plan adds */
+};
+
+/* When the faults begin. */
+enum chaos_start {
+    /* For clients that need no set-up: the faults keep the times of the seed, and the outage of the majority
+     * begins before the first one. */
+    CHAOS_START_EARLY,
+    /* For a set-up of unknown length: the faults keep the times of the seed, and the outage of the majority
+     * begins a few seconds after the first one. */
+    CHAOS_START_CALM,
+    /* The plan is moved to `first_fault_ms`, and may end later than `for_ms`. The outage of the majority
+     * comes first, and the other faults follow its end. */
+    CHAOS_START_CHOSEN,
 };
 
 struct chaos_settings {
@@ -49,10 +62,10 @@ struct chaos_settings {
     /* A bit for each kind. */
     unsigned kinds;
     int64_t for_ms, every_ms;
-    /* The first fault takes the majority away, if the kinds allow that, and later ones may do so. */
+    /* One fault takes the majority away, if the kinds allow that, and the others may do so. */
     bool is_harsh;
-    /* The first fault comes at time 0. The plan may then end later than `for_ms`. */
-    bool starts_at_once;
+    enum chaos_start start;
+    int64_t first_fault_ms; /* only for CHAOS_START_CHOSEN */
 };
 
 struct chaos_plan {

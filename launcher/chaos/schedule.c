@@ -57,7 +57,8 @@ int chaos_schedule_init(struct chaos_schedule *schedule, const struct hive_clust
     settings->for_ms = choice->for_ms;
     settings->every_ms = choice->every_ms;
     settings->is_harsh = choice->is_harsh;
-    settings->starts_at_once = choice->starts_at_once;
+    settings->start = choice->start;
+    settings->first_fault_ms = choice->first_fault_ms;
     if (!cluster_file->can_fault && choice->kinds.count && kinds & LINK_KINDS)
         return hive_error_set(
             error, -EINVAL, "cluster %s was started with --no-faults: cut, delay and lose are not available",

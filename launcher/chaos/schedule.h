@@ -16,7 +16,8 @@ struct chaos_choice {
     int64_t seed;              /* -1 for a random seed */
     struct hive_strings kinds; /* names that chaos_kinds_parse accepts; empty for all kinds */
     bool is_harsh;
-    bool starts_at_once; /* see struct chaos_settings */
+    enum chaos_start start;
+    int64_t first_fault_ms; /* only for CHAOS_START_CHOSEN */
 };
 
 struct chaos_schedule {

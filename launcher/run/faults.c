@@ -19,7 +19,7 @@ int run_faults_init(struct run_faults *faults, const struct hive_cluster_file *c
                     struct chaos_choice choice, struct hive_error *error)
 {
     choice.for_ms = choice.every_ms * PLANNED_FAULTS;
-    choice.starts_at_once = true;
+    choice.start = choice.first_fault_ms < 0 ? CHAOS_START_CALM : CHAOS_START_CHOSEN;
     int result = chaos_schedule_init(&faults->schedule, cluster_file, &choice, error);
     if (result)
         return result;
@@ -68,10 +68,12 @@ int run_faults_inject(struct run_faults *faults)
         if (left_ms > 0)
             return (int)left_ms;
         /* After Ctrl-Z, the missed faults must not come all at once. */
-        if (-left_ms > schedule->settings.every_ms)
+        bool is_missed = -left_ms > schedule->settings.every_ms && !fault->takes_majority;
+        if (is_missed || !hive_cluster_file_is_running(schedule->cluster_file))
             continue;
-        if (hive_cluster_file_is_running(schedule->cluster_file))
-            injector_start(faults->injector, fault);
+        /* The outage of the majority is never left out: it waits until its victims are back. */
+        if (!injector_start(faults->injector, fault) && fault->takes_majority)
+            return POLL_MS;
     }
     return -1;
 }
@@ -80,6 +82,21 @@ void run_faults_end(struct run_faults *faults)
 {
     if (faults->injector)
         faults->majority_losses = injector_majority_losses(faults->injector);
+}
+
+/* Prints a warning if the command has ended before the first fault, or before the outage of the majority. */
+static void warn_of_early_end(const struct run_faults *faults)
+{
+    const struct chaos_plan *plan = &faults->schedule.plan;
+    for (size_t i = faults->next; i < plan->count; i++) {
+        if (i > 0 && !plan->faults[i].takes_majority)
+            continue;
+        fprintf(stderr,
+                "launcher: warning: the command ended before %s, which was due after %.1f s; "
+                "--first-fault TIME chooses an earlier time\n",
+                i == 0 ? "the first fault" : "the outage of --harsh", (double)plan->faults[i].at_ms / 1000);
+        return;
+    }
 }
 
 static void print_summary(const struct run_faults *faults)
@@ -102,6 +119,7 @@ void run_faults_finish(struct run_faults *faults)
     if (faults->injector) {
         injector_stop(faults->injector);
         print_summary(faults);
+        warn_of_early_end(faults);
         injector_destroy(faults->injector);
         observer_destroy(faults->observer);
     }

@@ -19,12 +19,13 @@ struct run_faults {
     struct majority_losses majority_losses; /* while the command ran */
 };
 
-/* Plans the faults, opens their log, and prints the seed. Returns 0, or a negative errno and a message. */
+/* Plans the faults, opens their log, and prints the seed. `choice.first_fault_ms` is negative if the user has
+ * chosen no time. Returns 0, or a negative errno and a message. */
 int run_faults_init(struct run_faults *faults, const struct hive_cluster_file *cluster_file,
                     struct chaos_choice choice, struct hive_error *error);
 
-/* Starts the thread that observes the cluster and the clock of the plan, and returns once the first fault is
- * in effect. The threads inherit the caller's signal mask. */
+/* Starts the thread that observes the cluster and the clock of the plan, and returns once a fault at time 0
+ * is in effect. The threads inherit the caller's signal mask. */
 void run_faults_start(struct run_faults *faults);
 
 /* Injects the faults that are due. Returns the milliseconds until the next fault, or -1 if none is left. */

@@ -18,8 +18,9 @@
 #include "run/recorder.h"
 #include "start/start.h"
 
-#define EVERY_DEFAULT_MS 1000
-#define OPTIONS_MAX      64
+#define EVERY_DEFAULT_MS   1000
+#define FIRST_FAULT_MAX_MS 86400000 /* a day */
+#define OPTIONS_MAX        64
 
 struct run {
     struct start start;
@@ -47,16 +48,20 @@ static const struct hive_option own_options[] = {
      .help =
          "Where the files of a failed run are kept; default: $XDG_STATE_HOME/hive-runs, for the last 100"},
     {"chaos", 0, HIVE_OPTION_FLAG, AT(has_chaos), .group = FAULTS,
-     .help = "Inject random faults from the start of the command on, as 'launcher chaos' does, but write "
-             "no keys"},
+     .help = "Inject random faults while the command runs, as 'launcher chaos' does, but write no keys"},
     {"seed", 0, HIVE_OPTION_INT, AT(chaos.seed), .argument = "N", .max = CHAOS_SEED_MAX, .group = FAULTS,
      .help = "The same seed repeats the same faults. Default: random; it is printed"},
     {"every", 0, HIVE_OPTION_MS, AT(chaos.every_ms), .argument = "TIME", .min = 200, .max = 3600000,
      .group = FAULTS, .help = "Average time between faults; default 1s"},
+    {"first-fault", 0, HIVE_OPTION_MS, AT(chaos.first_fault_ms), .argument = "TIME",
+     .max = FIRST_FAULT_MAX_MS, .group = FAULTS,
+     .help = "Begin the faults after this time, so that the command can set up its data; 0: just before the "
+             "command starts. Default: about one --every"},
     {"kinds", 'k', HIVE_OPTION_LIST, AT(chaos.kinds), .argument = "KIND", .group = FAULTS,
      .help = "Only these faults: kill, pause, stop, wipe, cut, delay, lose, transfer"},
     {"harsh", 0, HIVE_OPTION_FLAG, AT(chaos.is_harsh), .group = FAULTS,
-     .help = "Begin by taking down a majority of the queens for 6 s, and let later faults do that, too"},
+     .help = "Take down a majority of the queens for 6 s, and let other faults do that, too. That outage "
+             "begins 3 s after the first fault, or at the time of --first-fault"},
     {0},
 };
 
@@ -88,6 +93,8 @@ static int prepare(struct run *run, struct hive_error *error)
     unsigned kinds;
     if (!run->has_chaos && (chaos->seed >= 0 || chaos->every_ms || chaos->kinds.count || chaos->is_harsh))
         return hive_error_set(error, -EINVAL, "--seed, --every, --kinds and --harsh need --chaos");
+    if (!run->has_chaos && chaos->first_fault_ms >= 0)
+        return hive_error_set(error, -EINVAL, "--first-fault needs --chaos");
     if (run->has_chaos && run->start.queens == 1 && !chaos->is_harsh)
         return hive_error_set(error, -EINVAL, "one queen survives no fault: use --queens 3, or --harsh");
     if (run->artifacts && !*run->artifacts)
@@ -169,7 +176,7 @@ static int use_cluster(const struct start *start, const char *cluster)
 
 int run_main(const struct hive_command *command, int argc, char **argv)
 {
-    struct run run = {.start = START_DEFAULTS, .chaos.seed = -1};
+    struct run run = {.start = START_DEFAULTS, .chaos.seed = -1, .chaos.first_fault_ms = -1};
     struct hive_error error = {0};
     int result = hive_options_parse(command, argc, argv, &run, &run.words, &error);
     if (result)

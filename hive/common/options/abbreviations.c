@@ -35,6 +35,7 @@ static const struct {
     {"launcher", "log-level", "l lo"},
     {"launcher chaos", "seed", "s"},
     {"launcher check", "seed", "s"},
+    {"launcher run", "first-id", "fi fir firs first first-"},
     {"launcher run", "forget", "f"},
 };
 

@@ -97,17 +97,39 @@ def test_chaos_is_repeated_by_its_seed_and_writes_no_keys(state):
 
 
 @pytest.mark.parametrize("seed", ["1", "5"])
-def test_the_first_fault_is_in_effect_when_the_command_starts(state, seed):
+def test_a_first_fault_at_0_is_in_effect_when_the_command_starts(state, seed):
     """With the second seed, the fault is for the leader."""
     script = 'cat "$XDG_STATE_HOME/hive/$HIVE_CLUSTER/cluster.json"'
-    result = run(state, script, "--queens=3", "--chaos", "--kinds=pause", "--every=1h", "--seed", seed)
+    result = run(state, script, "--queens=3", "--chaos", "--kinds=pause", "--every=1h", "--first-fault=0", "--seed", seed)
     assert "1 fault was injected" in result.stderr
     assert [node["state"] for node in json.loads(result.stdout)["nodes"]].count("paused") == 1
 
 
-def test_a_harsh_run_begins_without_a_majority_and_keeps_the_status_of_the_command(state):
-    result = run(state, "hive put a 1 --timeout 1s || exit 42", "--queens=3", "--chaos", "--harsh", "--kinds=kill", status=42)
+def test_a_harsh_run_can_begin_without_a_majority_and_keeps_the_status_of_the_command(state):
+    options = ("--queens=3", "--chaos", "--harsh", "--kinds=kill", "--first-fault=0")
+    result = run(state, "hive put a 1 --timeout 1s || exit 42", *options, status=42)
+    assert "warning" not in result.stderr
     assert float(re.search(r"the majority was lost for (\d+\.\d) s", result.stderr)[1]) >= 1
+
+
+def test_the_outage_of_a_harsh_run_waits_for_a_queen_that_an_earlier_fault_has_taken(state):
+    """Only the outage kills two queens at once."""
+    script = 'until grep -q "kill q.,q." "$XDG_STATE_HOME/hive/$HIVE_CLUSTER/logs/chaos.log"; do sleep 0.1; done'
+    result = run(state, script, "--queens=3", "--chaos", "--harsh", "--kinds=kill", "--seed=1")
+    assert "warning" not in result.stderr
+
+
+def test_a_command_that_ends_before_the_first_fault_gets_a_warning_and_keeps_its_status(state):
+    result = run(state, "hive put a 1", "--queens=3", "--chaos", "--harsh", "--every=200ms", "--first-fault=1h")
+    assert "0 faults were injected" in result.stderr
+    assert "ended before the first fault, which was due after 3600.0 s; --first-fault" in result.stderr
+
+
+def test_a_command_that_ends_before_the_outage_gets_a_warning(state):
+    script = 'until [ -s "$XDG_STATE_HOME/hive/$HIVE_CLUSTER/logs/chaos.log" ]; do sleep 0.05; done; exit 42'
+    result = run(state, script, "--queens=3", "--chaos", "--harsh", "--kinds=pause", "--seed=1", status=42)
+    had_outage = bool(re.search("pause q.,q.", (kept(result) / "chaos.log").read_text()))  # only on a very busy machine
+    assert ("ended before the outage of --harsh" in result.stderr) != had_outage
 
 
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGKILL])
@@ -122,6 +144,7 @@ def test_signals_end_the_command_and_the_cluster(state, number):
 @pytest.mark.parametrize(("words", "status", "message"), [
     ([], 2, "COMMAND"),
     (["--seed=1", "echo"], 2, "need --chaos"),
+    (["--first-fault=0", "echo"], 2, "needs --chaos"),
     (["--chaos", "echo"], 2, "--harsh"),
     (["--detach", "echo"], 2, "unknown option"),
     (["--queen-args=--mistyped", "echo"], 1, "unknown option '--mistyped'"),

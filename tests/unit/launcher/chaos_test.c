@@ -145,16 +145,17 @@ TEST(a_harsh_plan_begins_by_taking_just_the_majority)
     }
 }
 
-TEST(a_plan_that_starts_at_once_has_the_same_faults_at_the_same_distances)
+TEST(a_plan_that_is_moved_has_the_same_faults_at_the_same_distances)
 {
     for (uint64_t seed = 0; seed < SEEDS; seed++) {
         struct chaos_settings settings = settings_of(seed, 5);
         struct chaos_plan usual, early;
         size_t first = settings.is_harsh = seed % 2;
         chaos_plan_make(&usual, &settings);
-        settings.starts_at_once = true;
+        settings.start = CHAOS_START_CHOSEN;
+        settings.first_fault_ms = (int64_t)(seed % 3) * 7000;
         chaos_plan_make(&early, &settings);
-        assert_int_equal(early.faults[0].at_ms, 0);
+        assert_int_equal(early.faults[0].at_ms, settings.first_fault_ms);
         assert_true(!settings.is_harsh || early.faults[1].at_ms > early.faults[0].until_ms);
         int64_t by_ms = usual.faults[first].at_ms - early.faults[first].at_ms;
         for (size_t i = first; i < early.count; i++) {
@@ -164,6 +165,35 @@ TEST(a_plan_that_starts_at_once_has_the_same_faults_at_the_same_distances)
         assert_int_equal(sum_up(0, &early, first), sum_up(0, &usual, first));
         chaos_plan_finish(&usual);
         chaos_plan_finish(&early);
+    }
+}
+
+TEST(after_a_calm_start_the_faults_keep_their_times_and_leave_the_outage_its_victims)
+{
+    for (uint64_t seed = 0; seed < SEEDS; seed++) {
+        struct chaos_settings settings = settings_of(seed, 3 + seed % 3);
+        struct chaos_plan usual, calm;
+        settings.is_harsh = true;
+        settings.every_ms = seed % 2 ? 200 : 5000;
+        chaos_plan_make(&usual, &settings);
+        settings.start = CHAOS_START_CALM;
+        chaos_plan_make(&calm, &settings);
+        assert_int_equal(calm.count, usual.count);
+        size_t place = 0;
+        while (!calm.faults[place].takes_majority)
+            place++;
+        const struct chaos_fault *outage = &calm.faults[place];
+        assert_int_equal(outage->at_ms, usual.faults[1].at_ms + 3000);
+        assert_true(outage->at_ms <= calm.faults[place + 1].at_ms);
+        assert_int_equal(sum_up(0, &calm, place + 1), sum_up(0, &usual, place + 1));
+        for (size_t i = 0; i < place; i++) {
+            const struct chaos_fault *fault = &calm.faults[i];
+            assert_int_equal(fault->at_ms, usual.faults[i + 1].at_ms);
+            if (fault->until_ms > outage->at_ms)
+                assert_false(fault->is_leader || fault->victims & outage->victims);
+        }
+        chaos_plan_finish(&usual);
+        chaos_plan_finish(&calm);
     }
 }
 
