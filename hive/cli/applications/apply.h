@@ -59,7 +59,8 @@ enum hive_exit apply_await_end(struct apply *apply, const struct step *step);
 /* Waits until the service of entry `index` is up, or its job has succeeded, unless the run has seen that. */
 enum hive_exit apply_await_entry(struct apply *apply, size_t index);
 /* Looks once more at the services that the run has seen up, and waits again for those that are no longer up.
- * A service that another command has changed since is left out. */
+ * The cause of a crash may be over, such as the lock of a migration, so only an attempt that begins after
+ * this look can fail the run. A service that another command has changed since is left out. */
 enum hive_exit apply_check_services_again(struct apply *apply);
 /* Waits for the condition of the data of the jobs that this run has not started, and fails if any is
  * unusable. Neither a schedule nor an unchanged job is started, so nothing else reveals that its data is

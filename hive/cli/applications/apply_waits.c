@@ -197,8 +197,18 @@ enum hive_exit apply_await_entry(struct apply *apply, size_t index)
     return result;
 }
 
+/* Returns the listing of the unfinished tasks, which the caller deletes, or NULL if no leader answers. */
+static cJSON *list_tasks(const struct apply *apply)
+{
+    struct cli cli = apply->cli;
+    enum hive_exit ignored;
+    cli_wait_begin(&cli, &apply->wait);
+    return cli_task_unfinished(&cli, &ignored);
+}
+
 enum hive_exit apply_check_services_again(struct apply *apply)
 {
+    cJSON *tasks = NULL;
     enum hive_exit result = HIVE_EXIT_OK;
     for (size_t i = 0; i < apply->application.count && !result; i++) {
         const struct application_entry *entry = &apply->application.entries[i];
@@ -211,8 +221,12 @@ enum hive_exit apply_check_services_again(struct apply *apply)
             step->revision = hive_task_of(json).revision;
         cJSON_Delete(json);
         step->is_ready = sight == SIGHT_UP || sight == SIGHT_CHANGED;
+        if (!step->is_ready && !tasks)
+            apply->wait.earlier_tasks = tasks = list_tasks(apply);
         result = apply_await_entry(apply, i);
     }
+    apply->wait.earlier_tasks = NULL;
+    cJSON_Delete(tasks);
     return result;
 }
 

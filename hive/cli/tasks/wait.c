@@ -84,6 +84,55 @@ static bool is_late(const struct cli_wait *wait)
     return wait->deadline_ms && hive_clock_monotonic_ms() >= wait->deadline_ms;
 }
 
+/* Returns the number of attempts that the task `id` has in the listing, or 0 if the task is not listed. */
+static int count_attempts(const cJSON *listing, const char *id)
+{
+    const cJSON *entry, *entries = hive_json_find(listing, "tasks");
+    cJSON_ArrayForEach(entry, entries) {
+        if (strcmp(json_text(entry, "id"), id) == 0)
+            return hive_task_of(entry).attempt;
+    }
+    return 0;
+}
+
+/* Returns true if an instance of the service has failed in an attempt that began after `earlier_tasks`.
+ * Otherwise, prints once that the next attempt is awaited. Sets `*result` if the request fails. */
+static bool has_failed_again(struct cli_wait *wait, const struct hive_task *service, enum hive_exit *result)
+{
+    cJSON *listing = cli_task_named(wait->cli, service->name, result);
+    const cJSON *entry, *entries = hive_json_find(listing, "tasks");
+    bool has_failed = false;
+    int64_t pause_ms = 0;
+    cJSON_ArrayForEach(entry, entries) {
+        struct hive_task task = hive_task_of(entry);
+        if (strcmp(task.service, service->id) != 0 || !task.restart_at_ms)
+            continue;
+        has_failed |= task.attempt > count_attempts(wait->earlier_tasks, task.id);
+        pause_ms = MAX(pause_ms, task.restart_at_ms - cli_now_ms(listing));
+    }
+    if (listing && !has_failed && !wait->awaits_attempt) {
+        cli_notice("%s has crashed: waiting for its next attempt, which begins in %.0f s",
+                   cli_task_name(service), (double)pause_ms / 1000);
+        wait->awaits_attempt = true;
+    }
+    cJSON_Delete(listing);
+    return has_failed;
+}
+
+/* Returns true if the obstacle of the service makes the wait fail. Sets `*result` if a request fails. */
+static bool has_final_obstacle(struct cli_wait *wait, const struct hive_task *service, enum hive_exit *result)
+{
+    if (!*service->obstacle)
+        return false;
+    if (wait->has_failed)
+        return true;
+    if (strcmp(service->obstacle, "failing") == 0)
+        return !wait->earlier_tasks || has_failed_again(wait, service, result);
+    /* Without a drone that takes the instance, the awaited attempt has no outcome. */
+    bool lacks_drone = strcmp(service->obstacle, "room") == 0 || strcmp(service->obstacle, "drone") == 0;
+    return wait->awaits_attempt && lacks_drone;
+}
+
 /* True if all instances stay up and none is outdated, or this will not happen: then `*result` is an error.
  * If a later change is the reason, it is CONFLICT: scripts roll back after FAILED, which would undo it. */
 static bool is_settled(struct cli_wait *wait, const struct hive_task *service, enum hive_exit *result)
@@ -104,12 +153,14 @@ static bool is_settled(struct cli_wait *wait, const struct hive_task *service, e
         cli_notice("%s is scaled to 0, so no instance has tried its program", cli_task_name(service));
     if (!service->has_revision)
         return seems_settled(wait, service, result);
-    if (strcmp(service->obstacle, "failing") == 0 || (wait->has_failed && *service->obstacle)) {
+    if (has_final_obstacle(wait, service, result)) {
         *result = cli_fail(HIVE_EXIT_FAILED, "%s: %s", cli_task_name(service), service->progress);
         if (!wait->has_failed)
             cli_failure_print_instance(wait->cli, service, service->revision);
         return true;
     }
+    if (strcmp(service->obstacle, "failing") == 0) /* the next attempt is awaited */
+        return *result != HIVE_EXIT_OK;
     bool is_up = is_in(service, "steady") || is_in(service, "draining") || is_in(service, "spreading") ||
                  (is_in(service, "stopping") && wait->goal != CLI_GOAL_SCALED);
     /* An instance that is up may not listen yet. The leader gives it a few seconds for that. */

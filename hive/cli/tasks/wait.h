@@ -17,6 +17,9 @@ struct cli_wait {
     int least_replicas;  /* the wait fails if the service is scaled below this number */
     int64_t deadline_ms; /* monotonic; 0: none */
     bool *has_shortfall; /* or NULL; it is set if the goal is reached, but the service is not as wanted */
+    /* A listing of tasks, or NULL. The attempts that had begun by then cannot fail the wait for a service. */
+    const cJSON *earlier_tasks;
+    bool awaits_attempt; /* the service was failing, but only in such attempts; that was printed */
     int polls;
     int revision;                       /* of the service after the change; 0: the one found first */
     bool has_failed, has_stopped_first; /* both were printed */

@@ -11,7 +11,7 @@ import pytest
 from cluster import HIVE, PATIENCE_S, TOKEN, await_, hive
 from data_apps import WAIT, do
 from programs import start_drone
-from releases import V1_4, V1_5
+from releases import V1_4, V1_5, V1_6
 from stale_proxy import StaleProxy
 
 ON_SSD = {"drone_labels": ["disk=ssd"]}
@@ -233,6 +233,35 @@ def test_an_apply_fails_if_a_service_that_was_up_keeps_crashing_at_its_end(shop)
     shop.heal_servers()
     said = await_end(deploy, 1)
     assert "does not stay up" in said and "shop is ready" not in said
+
+
+def crash_worker_during_migration(shop, client=HIVE):
+    """Returns a deploy that has seen `worker` up and waits for its migration, while `worker` pauses after three crashes."""
+    deploy = shop.start("--wait", client=client, services={"worker": shop.fragile()}, jobs=shop.migration(1, depends_on=["worker"]))
+    await_line(deploy, "migrate: created")
+    (shop.folder / "broken").touch()
+    await_(lambda: shop.task("worker")["obstacle"] == "failing", "the worker has crashed three times")
+    return deploy
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("release", [V1_6, None], ids=["1.6.0", "present"])
+def test_a_worker_that_recovers_after_the_migration_does_not_fail_the_deploy(shop, release):
+    deploy = crash_worker_during_migration(shop, release.program() if release else HIVE)
+    (shop.folder / "broken").unlink()
+    shop.finish_migrations()
+    await_end(deploy, 0)
+    assert release or shop.task("worker")["running"] == 1
+
+
+@pytest.mark.slow
+def test_an_apply_fails_if_no_drone_takes_the_attempt_that_it_awaits(shop):
+    deploy = crash_worker_during_migration(shop)
+    shop.finish_migrations()
+    # On a busy machine, the next attempt can fail before the drain. The status is 1 then, too.
+    if any("waiting for its next attempt" in line for line in deploy.stdout):
+        do(shop.cluster, "drain", shop.cluster.drones[0].address)
+    await_end(deploy, 1)
 
 
 @pytest.mark.slow
