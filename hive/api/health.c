@@ -295,6 +295,7 @@ static int64_t append_queen(struct hive_buffer *json, const struct node *node, b
     json_append_text_or_null(json, "voted_for", status.voted_for);
     hive_buffer_format(json, ",\"durable_term\":%" PRIu64 ",\"last_heartbeat\":%" PRId64, status.durable_term,
                        status.last_heartbeat_ms);
+    hive_buffer_format(json, ",\"election_timeout_min_ms\":%" PRId64, node->config->election_timeout.min_ms);
     append_log(json, node->queen, &status, has_token);
     append_peers(json, &status);
     const struct fsm_task_counts tasks = fsm_task_counts(queen_state(node->queen));

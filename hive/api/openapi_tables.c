@@ -49,7 +49,7 @@ const struct api_document api_documents[] = {
               "warnings [Warning], transitions [Transition], last_event int, last_decision int, "
               "lost_drones? [LostDrone], lost_drone_count? int, stopped_drones? [LostDrone], "
               "stopped_drone_count? int, last_stopped_drone? text|null, drones? {DroneSummary}, "
-              "well_drone_count? int, backup_index? int"},
+              "well_drone_count? int, backup_index? int, election_timeout_min_ms int"},
     {"LostDrone", .fields = "address text, name text, hostname? text, lost_at_ms int"},
     {"DroneHealth", .fields = NODE "queen text|null, cluster? text, capacity int, allow Allowed, warnings "
                                    "[Warning], running int, starting_count int, done int, failed int, "
@@ -383,6 +383,7 @@ const struct api_meaning api_meanings[] = {
     {"unsettled", "The service has an instance that is not ready, or too few or too many instances"},
     {"Decision.text", "What the entry does, in a few words"},
     {"starting_count", "How many of its tasks, the last ones in the list, are not ready yet"},
+    {"election_timeout_min_ms", "The shortest election timeout at normal speed"},
     {"last_decision", "The index of the last decision of GET /decisions, or 0"},
     {"last_event", "The number of the last event of GET /events"},
     {"JoinTokens.drone", "For drones"},

@@ -1,6 +1,7 @@
 /* Elections and quorums as a user sees them: computed from all nodes at once, for each frame. */
 #include "model/summary.h"
 
+#include <math.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -22,6 +23,16 @@
 #define SETTLE_SLOW_MS 40
 
 #define TRANSIT_MS 1000 /* of an entry to a follower that keeps up */
+
+#define USUAL_ELECTION_TIMEOUT_MS 150 /* the shortest one of a node that does not report its own */
+
+/* The longest harmless delay with any election timeout, beyond the delay of slow motion. An election needs
+ * new connections, whose handshake can time out after a second. */
+#define CONNECTING_DELAY_MS 500
+
+/* The longest harmless delay at any speed. A write needs a round trip within the default timeout of a
+ * request, which is 5 s in slow motion, too. */
+#define WRITING_DELAY_MS 2000
 
 static bool is_up(const struct node *node)
 {
@@ -373,16 +384,37 @@ static bool is_working_voter(const struct model *model, const struct summary *su
     return is_up(node) || is_led_elsewhere(model, summary, node);
 }
 
+/* Returns the longest delay of a message with which elections still succeed. A candidate needs its votes, and
+ * a leader its acknowledgements, within one election timeout. So a round trip may take two thirds of the
+ * shortest timeout of any working voter, which leaves a third for the disks. */
+static double harmless_delay_ms(const struct model *model, const struct summary *summary)
+{
+    double shortest_ms = INFINITY;
+    for (size_t i = 0; i < model->queen_count; i++) {
+        const struct node *node = model->nodes[i];
+        if (!is_working_voter(model, summary, node))
+            continue;
+        int reported_ms = node->report.election_timeout_min_ms;
+        double timeout_ms = reported_ms > 0 ? reported_ms : USUAL_ELECTION_TIMEOUT_MS;
+        shortest_ms = MIN(shortest_ms, timeout_ms * (double)MAX(node->health.slow, 1));
+    }
+    double connecting_ms = CONNECTING_DELAY_MS + (double)HIVE_SLOW_MESSAGE_MS * model->slow;
+    return MIN(shortest_ms / 3, MIN(connecting_ms, WRITING_DELAY_MS));
+}
+
 /* Returns true if a link between two working voters has a fault that the count of voters does not cover. The
- * next majority may depend on that link, and a delay or a loss can make each of its elections fail. A queen
- * that is cut off from the leader is not counted anyway, so its other cuts do not matter. */
+ * next majority may depend on that link, and a long delay or a loss can make each of its elections fail. A
+ * queen that is cut off from the leader is not counted anyway, so its other cuts do not matter. */
 static bool has_faulty_links(const struct model *model, const struct summary *summary)
 {
+    double harmless_ms = harmless_delay_ms(model, summary);
     for (size_t i = 0; i < model->queen_count; i++) {
         const struct node *from = model->nodes[i];
         for (size_t j = 0; is_up(from) && j < from->health.fault_count; j++) {
             const struct hive_fault *fault = &from->health.faults[j];
-            if (!fault->cut && fault->loss_percent <= 0 && !summary_is_delayed(model, fault))
+            double longest_ms = (double)fault->delay_ms + (double)fault->jitter_ms;
+            bool is_too_slow = summary_is_delayed(model, fault) && longest_ms > harmless_ms;
+            if (!fault->cut && fault->loss_percent <= 0 && !is_too_slow)
                 continue;
             const struct node *to = model_node(model, fault->to);
             if (!is_working_voter(model, summary, from) || !is_working_voter(model, summary, to))

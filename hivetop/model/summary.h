@@ -37,7 +37,7 @@ struct summary {
     /* For a majority. */
     int needed;
     /* How many more voters may fail; negative if the majority is lost. It is 0, too, if links between the
-     * remaining voters have faults, since nothing can be promised then. */
+     * remaining voters are cut, lossy or too slow for elections, since nothing can be promised then. */
     int spare;
     /* `drones_up`: they answer or the leader reaches them, and their link to it is not cut. */
     int drones_up, drones;

@@ -192,6 +192,7 @@ static const struct hive_json_field *const mode_fields[] = {
         {"last_event",     HIVE_JSON_NUMBER, HEALTH(last_event)},
         {"last_decision",  HIVE_JSON_NUMBER, REPORT(last_decision)},
         {"backup_index",   HIVE_JSON_NUMBER, REPORT(backup_index)},
+        {"election_timeout_min_ms", HIVE_JSON_INT, REPORT(election_timeout_min_ms)},
         {"lost_drone_count", HIVE_JSON_INT, REPORT(lost_drone_count)},
         {"stopped_drone_count", HIVE_JSON_INT, REPORT(stopped_drone_count)},
         {"last_stopped_drone", HIVE_JSON_TEXT, REPORT(last_stopped_drone)},

@@ -41,6 +41,8 @@ struct health_report {
     uint64_t last_decision;
     /* Of a queen that was created with --restore: the log index of the backup. Otherwise 0. */
     uint64_t backup_index;
+    /* Of a queen: its shortest election timeout at normal speed, or 0 if it does not report that. */
+    int election_timeout_min_ms;
     /* Of a drone: how many of its tasks, the last ones in the list, are not ready yet. */
     int starting;
     /* Of a drone: the host name that the cluster lists it under; empty: none. */

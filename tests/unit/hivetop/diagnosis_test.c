@@ -239,6 +239,33 @@ TEST(no_failure_is_promised_to_be_survived_while_links_between_the_remaining_que
     }
 }
 
+TEST(a_delay_that_elections_can_bear_takes_no_failure_away)
+{
+    static const struct {
+        int timeout_ms, timeout_of_q5_ms, slow, delay_ms, jitter_ms, spare;
+    } cases[] = {
+        {0, 0, 0, 50, 0, 2},        {0, 0, 0, 51, 0, 0},        {150, 150, 0, 40, 10, 2},
+        {150, 150, 0, 40, 11, 0},   {150, 150, 10, 500, 0, 2},  {150, 150, 10, 501, 0, 0},
+        {1000, 1000, 0, 300, 0, 2}, {1000, 60, 0, 30, 0, 0},    {9000, 9000, 0, 3000, 0, 0},
+        {150, 150, 50, 1500, 0, 2}, {150, 150, 50, 1900, 0, 0}, {150, 150, 100, 2500, 0, 0},
+    };
+    for (size_t i = 0; i < LENGTH(cases); i++) {
+        struct model *model = calm_model(scene, 5, 3);
+        model->slow = cases[i].slow;
+        for (size_t j = 0; j < model->queen_count; j++) {
+            model->nodes[j]->health.slow = cases[i].slow;
+            model->nodes[j]->report.election_timeout_min_ms = cases[i].timeout_ms;
+        }
+        fixture_node(model, "q5")->report.election_timeout_min_ms = cases[i].timeout_of_q5_ms;
+        struct hive_health *health = &fixture_node(model, "q2")->health;
+        health->faults = hive_calloc(1, sizeof *health->faults);
+        health->faults[health->fault_count++] =
+            (struct hive_fault){.delay_ms = cases[i].delay_ms, .jitter_ms = cases[i].jitter_ms};
+        fixture_address('q', 1, health->faults[0].to);
+        assert_int_equal(spare_in_json(model), cases[i].spare);
+    }
+}
+
 TEST(no_failure_is_spare_without_a_leader)
 {
     struct model *model = calm_model(scene, 5, 3);

@@ -1,0 +1,33 @@
+"""Scripts around the launcher's faults that work in 1.6.0. Each runs on that release and on the present programs."""
+
+import json
+import pathlib
+
+import pytest
+from cluster import PATIENCE_S, await_
+from launched import LAUNCHER
+from releases import V1_6
+
+
+@pytest.fixture(params=["1.6.0", "present"])
+def programs(request):
+    """The directory of the programs."""
+    return pathlib.Path(LAUNCHER if request.param == "present" else V1_6.program()).parent
+
+
+@pytest.mark.parametrize("harsh", [[], ["--harsh"]], ids=["mild", "harsh"])
+def test_a_set_up_without_retries_reaches_every_queen(state, programs, harsh):
+    script = 'for queen in $(echo "$HIVE_CONNECT" | tr , " "); do curl -fsS "http://$queen/healthz"; done'
+    options = ["--queens=3", "--drones=0", "--chaos", "--kinds=kill", "--every=1h", "--seed=1", *harsh]
+    result = state.run("run", *options, "--", "sh", "-ec", script, program=programs / "launcher")
+    assert result.returncode == 0 and "0 faults were injected" in result.stderr, result
+
+
+def test_a_cluster_with_a_small_delay_has_a_spare_queen_and_survives_its_loss(state, programs):
+    """The delay is small only for the election timeout of this cluster, which hivetop has to learn from the queens."""
+    state.cluster(3, 0, "--election-timeout=1s-2s")
+    state.order("delay", "queens", "queens", "100ms")
+    await_(lambda: json.loads(state.run("--json", program=programs / "hivetop").stdout)["quorum"]["spare"] == 1, "one queen is spare")
+    state.order("kill", "q1")
+    result = state.run("put", "a", "1", f"--timeout={PATIENCE_S}s", program=programs / "hive")
+    assert result.returncode == 0, result
