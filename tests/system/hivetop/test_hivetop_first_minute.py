@@ -46,7 +46,8 @@ def follow_last_tip(terminal):
     """Presses the keys that the tip names, and types its command."""
     keys, command = terminal.await_text(r"Try it: press (q.*?) to .* then run\s+'([^']+)'").groups()
     terminal.press("q")
-    if terminal.await_text("y +stop it|Enter opens hivetop")[0].startswith("y"):
+    # The launcher takes Ctrl-C once hivetop has ended. It then prints the tour's events, and repeats its offer.
+    if terminal.await_text("(?s)y +stop it|d1 +killed.*Enter opens hivetop")[0].startswith("y"):
         terminal.press("y")
     if "Ctrl-C" in keys:
         terminal.press("C-c")
