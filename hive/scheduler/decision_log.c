@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "client/name_list.h"
 #include "scheduler/command_texts.h"
 #include "state/bytes.h"
 
@@ -242,6 +243,37 @@ static bool take_task_command(const struct fsm *fsm, const struct fsm_command *c
     return true;
 }
 
+struct program_search {
+    const struct fsm *fsm;
+    struct name_list names;
+    struct fsm_task last;
+};
+
+static bool add_program(const struct fsm_task *task, void *context)
+{
+    struct program_search *search = context;
+    char name[DECISION_NAME_BYTES];
+    command_task_name(search->fsm, task->number, name);
+    name_list_add(&search->names, name);
+    search->last = *task;
+    return search->names.count <= NAME_LIST_MOST;
+}
+
+/* Names the programs of a drone that was removed or has returned. */
+static void take_programs(const struct fsm *fsm, struct decision *decision)
+{
+    struct program_search search = {.fsm = fsm};
+    struct hive_buffer names = {0};
+    fsm_task_each_on_drone(fsm, decision->address, add_program, &search);
+    name_list_append(&names, &search.names, "other programs");
+    snprintf(decision->programs, sizeof decision->programs, "%s", names.size ? names.data : "");
+    hive_buffer_finish(&names);
+    if (search.names.count == 1) {
+        decision->task = search.last.number;
+        decision->service = search.last.service;
+    }
+}
+
 /* Returns true if the command changes the state of a drone. */
 static bool take_drone_command(const struct fsm *fsm, const struct fsm_command *command,
                                struct decision *decision)
@@ -253,9 +285,11 @@ static bool take_drone_command(const struct fsm *fsm, const struct fsm_command *
     case FSM_DRONE_REGISTER:
     case FSM_DRONE_ARRIVE:
         decision->kind = has_stopped ? DECISION_OTHER : DECISION_DRONE_AVAILABLE;
+        take_programs(fsm, decision);
         return true;
     case FSM_DRONE_REMOVE:
         decision->kind = has_stopped ? DECISION_DRONE_STOPPED : DECISION_DRONE_LOST;
+        take_programs(fsm, decision);
         return true;
     case FSM_DRONE_DRAIN:
         if (command->drain != FSM_DRAIN_FORGET)

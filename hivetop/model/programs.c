@@ -43,8 +43,10 @@ static void show_decision(struct model *model, const struct decision *decision)
 {
     /* The other kinds are EVENT_INFO. A program that runs again may be about to fail again. */
     static const enum event_level levels[DECISION_KINDS] = {
-        [DECISION_STARTED] = EVENT_GOOD,   [DECISION_MOVED] = EVENT_GOOD,      [DECISION_FAILED] = EVENT_BAD,
-        [DECISION_EXITED] = EVENT_WARNING, [DECISION_WAITING] = EVENT_WARNING, [DECISION_LOST] = EVENT_BAD,
+        [DECISION_DRONE_LOST] = EVENT_WARNING, [DECISION_STARTED] = EVENT_GOOD,
+        [DECISION_MOVED] = EVENT_GOOD,         [DECISION_FAILED] = EVENT_BAD,
+        [DECISION_EXITED] = EVENT_WARNING,     [DECISION_WAITING] = EVENT_WARNING,
+        [DECISION_LOST] = EVENT_BAD,
     };
     char text[EVENT_TEXT_BYTES];
     decisions_describe(&model->decisions, decision, &model->story, text, sizeof text);

@@ -26,6 +26,11 @@ static bool is_recovery(const struct decision *decision)
     return decision->kind == DECISION_RUNNING || decision->kind == DECISION_SETTLED;
 }
 
+static bool is_removal(const struct decision *decision)
+{
+    return decision->kind == DECISION_DRONE_LOST || decision->kind == DECISION_DRONE_STOPPED;
+}
+
 /* ---- which decisions have a line ---- */
 
 bool decision_has_line(const struct decision *decision)
@@ -41,8 +46,8 @@ static const struct decision *open_doubt(const struct decisions *decisions, cons
         earlier--;
         if (earlier->kind <= DECISION_OTHER || !decision_is_of_same_program(run, earlier))
             continue;
-        bool is_good =
-            is_recovery(earlier) || earlier->kind == DECISION_STARTED || earlier->kind == DECISION_MOVED;
+        bool is_good = is_recovery(earlier) || earlier->kind == DECISION_STARTED ||
+                       earlier->kind == DECISION_MOVED || earlier->kind == DECISION_DRONE_AVAILABLE;
         if (!is_good)
             return earlier;
         if (!earlier->is_unsettled)
@@ -53,6 +58,12 @@ static const struct decision *open_doubt(const struct decisions *decisions, cons
 
 bool decisions_is_news(const struct decisions *decisions, const struct decision *decision)
 {
+    if (decision->kind == DECISION_DRONE_AVAILABLE && decision->programs[0]) {
+        const struct decision *change = decisions_last_about_drone(decisions, decision, decision->drone);
+        return change && is_removal(change);
+    }
+    if (is_removal(decision))
+        return decision->programs[0];
     if (!is_recovery(decision))
         return decision->kind >= DECISION_STARTED;
     const struct decision *doubt = open_doubt(decisions, decision);
@@ -62,8 +73,10 @@ bool decisions_is_news(const struct decisions *decisions, const struct decision 
 
 bool decision_outdates(const struct decision *later, const struct decision *earlier)
 {
-    if (!decision_is_of_same_program(later, earlier))
+    if (!earlier->task || !decision_is_of_same_program(later, earlier))
         return false;
+    if (is_removal(earlier))
+        return later->kind >= DECISION_WAITING && strcmp(later->drone, earlier->drone) == 0;
     if (earlier->kind == DECISION_WAITING)
         return later->task == earlier->task || !later->is_unsettled;
     if (!is_recovery(earlier) || later->time_us - earlier->time_us > OF_SERVICE_US)
@@ -130,8 +143,10 @@ const struct decision *decisions_previous_in_line(const struct decisions *decisi
     for (const struct decision *earlier = decision; earlier > decisions->items && earlier != doubt;) {
         earlier--;
         int64_t pause_us = decision->time_us - earlier->time_us;
-        if (earlier->kind != decision->kind)
+        if (earlier->kind != decision->kind || strcmp(earlier->programs, decision->programs) != 0)
             continue;
+        if (decision->programs[0])
+            return pause_us <= OF_DRONES_US ? earlier : NULL;
         if (is_end && !decision->service && !earlier->service && pause_us <= OF_JOBS_US)
             return earlier;
         if (!decision_is_of_same_program(decision, earlier))

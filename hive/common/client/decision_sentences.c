@@ -4,46 +4,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/decisions.h"
+#include "client/name_list.h"
 #include "client/replication_events.h"
 #include "client/story.h"
-
-/* ---- lists of names ---- */
-
-#define NAME_LIST_MOST 4 /* a longer list is shortened */
-
-/* Starts zeroed. The last place only shows that there are more names. */
-struct name_list {
-    char items[NAME_LIST_MOST + 1][DECISION_NAME_BYTES];
-    int count;
-};
-
-static void name_list_add(struct name_list *names, const char *name)
-{
-    int at = 0;
-    while (at < names->count && strverscmp(names->items[at], name) < 0)
-        at++;
-    if (at > NAME_LIST_MOST || (at < names->count && strcmp(names->items[at], name) == 0))
-        return;
-    if (names->count <= NAME_LIST_MOST)
-        names->count++;
-    for (int i = names->count - 1; i > at; i--)
-        memcpy(names->items[i], names->items[i - 1], sizeof *names->items);
-    snprintf(names->items[at], sizeof *names->items, "%s", name);
-}
-
-/* Appends "d1", "d1, d2 and d3" or, if `others` is "other drones", "d1, d2, d3 and other drones". */
-static void name_list_append(struct hive_buffer *text, const struct name_list *names, const char *others)
-{
-    bool has_more = names->count > NAME_LIST_MOST;
-    int count = has_more ? NAME_LIST_MOST : names->count;
-    for (int i = 0; i < count; i++) {
-        bool is_last = i == count - 1;
-        if (i > 0)
-            hive_buffer_append_text(text, is_last ? " and " : ", ");
-        hive_buffer_append_text(text, is_last && has_more ? others : names->items[i]);
-    }
-}
 
 /* ---- leaders and faults ---- */
 
@@ -259,6 +222,13 @@ void decisions_describe(const struct decisions *decisions, const struct decision
         hive_buffer_append_text(&sentence, " to ");
         append_drones(&sentence, &line.drones);
         append_cause(&sentence, decisions, decision, story);
+        break;
+    case DECISION_DRONE_AVAILABLE:
+    case DECISION_DRONE_LOST:
+    case DECISION_DRONE_STOPPED:
+        hive_buffer_format(&sentence, "%s %s %s on ", decision->programs, decision->task ? "is" : "are",
+                           decision->kind == DECISION_DRONE_AVAILABLE ? "reachable again" : "unreachable");
+        append_drones(&sentence, &line.drones);
         break;
     case DECISION_WAITING:
         hive_buffer_format(&sentence, "%s%s waits to run again, and was last on %s",

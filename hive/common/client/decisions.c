@@ -53,6 +53,7 @@ const struct hive_json_field decision_fields[] = {
     {"cause",     HIVE_JSON_CHOICE, DECISION(cause),   .names = cause_names},
     {"unsettled", HIVE_JSON_FLAG,   DECISION(is_unsettled)},
     {"address",   HIVE_JSON_TEXT,   DECISION(address)},
+    {"program_names", HIVE_JSON_TEXT,   DECISION(programs)},
     {"text",      HIVE_JSON_TEXT,   DECISION(text)},
     {0},
 };

@@ -51,8 +51,9 @@ struct decision {
     bool is_partial;
     /* After this entry, the service has an instance that is not ready, or too few or too many instances. */
     bool is_unsettled;
-    /* Of a decision about a drone: its address. */
-    char address[HIVE_ADDRESS_BYTES];
+    /* Of a decision about a drone: its address, and the programs that become unreachable or reachable, as in
+     * "db and web". If that is a single program, `task` and `service` identify it. */
+    char address[HIVE_ADDRESS_BYTES], programs[DECISION_NAME_BYTES];
     /* How a failed program has ended. Both are 0 if it could not be started. */
     int exit_code, signal;
     enum failure_cause cause;

@@ -116,15 +116,15 @@ def test_the_stop_of_a_drone_is_one_decision_although_its_instances_end_one_by_o
 
 def test_programs_that_cannot_move_follow_their_drone_through_every_verb(state):
     user = User(state, loses_drones=True)
-    user.hive(*SERVICE, "1", *SLEEP)
-    user.hive("run", "--name", "job", *SLEEP)
+    user.hive(*SERVICE, "1", *PATIENT, *SLEEP)
+    user.hive("run", "--name", "job", *PATIENT, *SLEEP)
     user.settle(nap="running", job="running")
     for fault, repair in [("kill d1", "restart d1"), ("pause d1", "resume d1"), ("partition d1", "heal"), ("cut d1 q1", "heal"),
                           ("lose d1 q1 100%", "heal"), ("delay d1 q1 10s", "heal")]:  # fmt: skip
         state.order(*fault.split())
-        user.settle(nap="waiting", job="lost")
+        user.settle(nap="unreachable", job="unreachable")
         state.order(*repair.split())
-        user.settle(nap="running")
+        user.settle(nap="running", job="running")
     for order, word in [("stop d1", "waiting"), ("restart d1", "running"), ("wipe d1", "running"), ("remove d1", "waiting"),
                         ("add drone", "running")]:  # fmt: skip
         state.order(*order.split())
@@ -154,7 +154,7 @@ def test_the_screen_follows_the_programs_of_a_dead_drone(state, open_terminal):
     state.order("kill", "d1")
     terminal.press("t")
     terminal.await_text(r"unreachable .* job: ")
-    terminal.await_text(r"lost .* hasty: ")
+    user.settle(job="unreachable", hasty="lost")
     state.order("restart", "d1")
     terminal.await_text(r"running .* job: ")
     terminal.press("t", "e")
