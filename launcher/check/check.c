@@ -63,8 +63,10 @@ struct check {
     bool is_json, has_no_snapshots;
 
     struct hive_buffer command;
-    /* The directory of the check. It has a subdirectory for each scenario that runs or has left evidence. */
-    char *directory;
+    /* The directory of the check. It has a subdirectory for each scenario that runs or has failed. Trials
+     * with only warnings are kept in a hidden directory beside it, so that they displace no failure, and
+     * scripts do not take them for one. */
+    char *directory, *warnings_directory;
     struct check_report report;
     char progress[PROGRESS_COLUMNS + 1];
 };
@@ -199,13 +201,14 @@ static char *repeat_command(const struct check *check, const struct run *run)
 static void plan_run(const struct check *check, const struct scenario *scenario, int64_t repetition,
                      struct run *run)
 {
-    *run = (struct run){scenario, check->settings,
+    *run = (struct run){scenario, check->settings, .is_strict = check->report.is_strict,
                         .attempts = check->report.is_strict ? STRICT_ATTEMPTS : ATTEMPTS};
     run->settings.seed = (check->settings.seed + repetition) % ((int64_t)CHAOS_SEED_MAX + 1);
     run->settings.left_ms = trial_limit_ms(&check->settings);
     run->directory = repetition
                          ? hive_format("%s/%s-%" PRId64, check->directory, scenario->name, repetition + 1)
                          : hive_format("%s/%s", check->directory, scenario->name);
+    run->aside = hive_format("%s%s", check->warnings_directory, strrchr(run->directory, '/'));
     run->repeat = repeat_command(check, run);
     if (missing_option(check, scenario))
         verdict_skip(&run->verdict, scenario, run->settings.seed, missing_option(check, scenario));
@@ -237,6 +240,7 @@ static int run_scenarios(struct check *check, struct hive_error *error)
     for (size_t i = 0; i < runs.count; i++) {
         verdict_finish(&runs.items[i].verdict);
         free(runs.items[i].directory);
+        free(runs.items[i].aside);
         free(runs.items[i].repeat);
     }
     free(runs.items);
@@ -282,7 +286,8 @@ static int run(struct check *check)
     struct hive_error error;
     struct hive_buffer text = {0};
     char *state = hive_file_state_directory(&error), *name = hive_format("check-%d", (int)getpid());
-    check->directory = state ? artifacts_directory(state, name, check->artifacts) : NULL;
+    check->directory = state ? artifacts_directory(state, "", name, check->artifacts) : NULL;
+    check->warnings_directory = state ? artifacts_directory(state, ".", name, check->artifacts) : NULL;
     free(state);
     free(name);
     /* Writing the unfinished report now detects a wrong path early, and replaces older results. */
@@ -299,6 +304,7 @@ static int run(struct check *check)
     print(check->is_json ? stderr : stdout, &text);
     result = check->settings.is_lab ? run_lab(check, &error) : run_scenarios(check, &error);
     rmdir(check->directory);
+    rmdir(check->warnings_directory);
     if (result && stop > 0)
         return 128 + stop;
     if (result)
@@ -362,6 +368,7 @@ int check_run(const struct hive_command *command, int argc, char **argv)
         status = run(&check);
     check_report_finish(&check.report);
     free(check.directory);
+    free(check.warnings_directory);
     hive_buffer_finish(&check.command);
     hive_strings_finish(&check.only);
     hive_strings_finish(&arguments);

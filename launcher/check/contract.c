@@ -33,15 +33,15 @@ static const struct rule clauses[] = {
 const struct minor_clause minor_clauses[] = {
     [MINOR_OLD_SNAPSHOT] = {"The lab forbids a snapshot that moves the service backwards",
                             "snapshot that moves the service backwards", NULL},
-    [MINOR_LOST_TERM] = {"The paper requires that a peer saves its term before it sends a request or a reply",
+    [MINOR_LOST_TERM] = {"The paper requires that a peer saves its term before any message, and restores it",
                          "term that a restart loses", &rule_of_stored_votes},
     [MINOR_OLD_LEADER] = {"The paper requires that a reply has its sender's term, and that a later term in a "
                           "reply deposes a leader",
-                          "leader that ignores a later term", &rule_of_terms},
+                          "leader that stays in office", &rule_of_terms},
     [MINOR_RESET_TIMER] = {"The paper requires that only a granted vote or an append of the current leader "
-                           "resets a follower's election timer",
-                           "timer that a refused request resets", &rule_of_elections},
-    [MINOR_NO_TIMEOUT] = {"The paper requires that a candidate resets its election timer",
+                           "resets a follower's timer: not an old append, a refusal or a new term",
+                           "follower that does not time out", &rule_of_elections},
+    [MINOR_NO_TIMEOUT] = {"The paper requires that a candidate resets its timer, and waits a whole timeout",
                           "candidate that does not wait for its timeout", &rule_of_elections},
     [MINOR_LAST_ENTRY] = {"The paper requires that an entry is committed and applied once a majority has it",
                           "command that waits for the next one", &rule_of_commits},
@@ -56,7 +56,8 @@ static void warn_of_clause(struct trial *trial, enum minor_breach kind, const st
 {
     struct minor_finding *finding = &trial->contract.minor_breaches[kind];
     if (!finding->text && !trial_is_over(trial)) {
-        trial_draw(trial, STEP_WRONG, replicas, 0, "%s: WARNING", trial_names(replicas).text);
+        trial_draw(trial, STEP_WRONG, replicas, 0, "%s: WARNING: %s", trial_names(replicas).text,
+                   clause->subject);
         *finding = (struct minor_finding){hive_format("%s, at %s", text, trial_peers(trial, replicas).text),
                                           clause, trial_now_us(trial)};
     }
@@ -139,11 +140,12 @@ static void compare_terms(struct trial *trial, int from)
     int64_t *reported = &trial->contract.highest_terms[from];
     const struct minor_clause *clause =
         trial->contract.restarting & ONLY(from) ? &minor_clauses[MINOR_LOST_TERM] : &clause_of_rising_terms;
+    bool was_candidate = (int64_t)trial->traffic.senders[from].candidate_term == sent;
     if (term < sent && term < *reported)
         warn_of_clause(trial, MINOR_LOST_TERM, clause, ONLY(from),
                        hive_format("GetState reported term %" PRId64 " after a message of term %" PRId64
-                                   " had been sent",
-                                   term, sent));
+                                   " had been sent%s",
+                                   term, sent, was_candidate ? " as a candidate" : ""));
     if (term >= *reported) {
         *reported = term;
         trial->contract.restarting &= ~ONLY(from);

@@ -26,7 +26,8 @@ struct minor_clause {
     const struct rule *rule;
 };
 
-/* A minor breach that was observed. `text` describes it, and is owned. */
+/* A minor breach that was observed. `text` describes it, and is owned. Without a `clause`, it is not
+ * reported. */
 struct minor_finding {
     char *text;
     const struct minor_clause *clause;

@@ -22,6 +22,8 @@ struct event {
     /* For EVENT_SPREAD: the replica that sent the put, and those that it reached at this time. */
     int sender;
     unsigned receivers;
+    /* A shortened drawing keeps the row of this event. At most one event has this flag. */
+    bool must_stay;
 };
 
 struct drawing {
@@ -77,7 +79,8 @@ static void add_step(struct drawing *drawing, const struct trial_step *step, int
         if (has_replicated && event->at_us > earliest_us && event->at_us < at_us)
             at_us = event->at_us;
     }
-    drawing->events[drawing->count++] = (struct event){at_us, EVENT_STEP, .step = step};
+    drawing->events[drawing->count++] =
+        (struct event){at_us, EVENT_STEP, .step = step, .must_stay = step->kind == STEP_SNAPSHOTS};
 }
 
 static int by_time(const void *a, const void *b)
@@ -206,20 +209,18 @@ static bool is_detail(const struct event *event)
 }
 
 /* Removes up to `most` rows from the drawing, and returns how many it has removed. Steps and messages between
- * replicas go before requests and replies, and the second part of a scenario stays whole. The drawing must
- * have one row for each event. */
-static int omit_rows(struct drawing *drawing, int most)
+ * replicas go before requests and replies, each from the earliest on. The row of the snapshots is one of the
+ * `rows_min` rows that stay. The drawing must have one row for each event. */
+static int omit_rows(struct drawing *drawing, int most, int rows_min)
 {
     struct lanes *lanes = &drawing->lanes;
-    int omitted = 0, kept = 0, others = most, end = 0;
-    for (; end < lanes->row_count - ROWS_MIN; end++) {
-        const struct event *event = &drawing->events[end];
-        if (event->step && event->step->kind == STEP_ENDING)
-            break;
-        others -= is_detail(event);
+    int omitted = 0, kept = 0, others = most, end = lanes->row_count - rows_min;
+    for (int i = 0; i < end; i++) {
+        end += drawing->events[i].must_stay;
+        others -= is_detail(&drawing->events[i]) && !drawing->events[i].must_stay;
     }
     for (int i = 0; i < lanes->row_count; i++) {
-        bool may_go = omitted < most && i < end;
+        bool may_go = omitted < most && i < end && !drawing->events[i].must_stay;
         if (may_go && (is_detail(&drawing->events[i]) || others-- > 0))
             omitted++;
         else
@@ -260,7 +261,9 @@ int drawing_append(const struct verdict *verdict, const struct trial_settings *s
         else
             draw_message(&drawing, event, event->kind == EVENT_REPLY && event->at_us == verdict->at_us);
     }
-    omitted = omit_rows(&drawing, omitted);
+    /* The line of text about snapshots takes its room from the drawing, and not from the output of a
+     * crash. */
+    omitted = omit_rows(&drawing, omitted, verdict->snapshots ? ROWS_MIN - 1 : ROWS_MIN);
     if (omitted)
         lanes_add(&drawing.lanes, LANES_NO_TIME, LANES_FAINT, "(%d more rows are in the recording)", omitted)
             ->is_note = true;

@@ -5,7 +5,7 @@
 #include "check/verdict.h"
 
 /* Appends the diagram of a failure to `text`. Leaves out up to `omitted` rows, early steps first, but never
- * the last few rows. Returns the number of rows that were left out. */
+ * the last row or that of the snapshots. Returns the number of rows that were left out. */
 int drawing_append(const struct verdict *verdict, const struct trial_settings *settings, bool unicode,
                    int omitted, struct hive_buffer *text);
 

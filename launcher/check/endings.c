@@ -195,8 +195,9 @@ void ending_term_of_reply(struct trial *trial)
     if (with_role(trial, ONLY(old), HIVE_RAFT_LEADER))
         contract_warn(trial, MINOR_OLD_LEADER, ONLY(old),
                       hive_format("GetState still reported a leader of term %" PRIu64
-                                  " after replies from a peer in term %" PRIu64,
-                                  term, term_of(trial, follower)));
+                                  " after replies from a peer in term %" PRIu64
+                                  " (the check read term %" PRIu64 " in the last one)",
+                                  term, term_of(trial, follower), trial->traffic.senders[old].received_term));
 }
 
 /* Nothing else is saved after the new term: the voters refuse, and no append arrives. contract.c compares the

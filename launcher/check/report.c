@@ -144,7 +144,7 @@ static enum coverage coverage_of(const struct check_report *report, const struct
 void check_report_line(const struct verdict *verdict, struct hive_buffer *text)
 {
     hive_buffer_format(text, "%-16s %-11s ", verdict->scenario->name, kinds[verdict->kind].text);
-    const char *summary = verdict->ending_text ? "in part 2" : verdict->scenario->summary;
+    const char *summary = verdict->ending_text ? verdict->scenario->ending_name : verdict->scenario->summary;
     if (verdict->kind == VERDICT_SKIPPED)
         hive_buffer_format(text, "%7s%s\n", "", verdict->reason);
     else
@@ -197,13 +197,15 @@ static void describe_start(struct hive_buffer *text, const char *label, const ch
     }
 }
 
-/* Appends the explanation of a failure to `text`, shortened by `omitted` lines. Returns false if the
+/* Appends the explanation of a failure to `text`, shortened by at least `omitted` lines. Returns false if the
  * explanation has fewer lines that can be left out. */
 static bool explain(const struct check_report *report, const struct verdict *verdict, int omitted,
                     struct hive_buffer *text)
 {
     const char *heading = verdict->heading ? verdict->heading : verdict->reason;
-    if (!verdict->clause) { /* the heading of a minor breach is its warning */
+    if (verdict->clause) {
+        describe_part(text, "warning", verdict->reason, RULE_COLUMNS);
+    } else {
         hive_buffer_format(text, "%s: ", verdict->scenario->name);
         hive_terminal_escape(text, heading, strlen(heading));
         hive_buffer_append_text(text, "\n");
@@ -211,7 +213,8 @@ static bool explain(const struct check_report *report, const struct verdict *ver
     if (!verdict->is_slip)
         omitted -= drawing_append(verdict, report->settings, report->has_unicode, omitted, text);
     describe_part(text, "result", verdict->heading ? verdict->reason : NULL, RULE_COLUMNS);
-    describe_part(text, "part 2", verdict->ending_text, RULE_COLUMNS);
+    describe_part(text, "part 2", omitted ? NULL : verdict->ending_text, RULE_COLUMNS);
+    omitted -= omitted && verdict->ending_text; /* the plan goes as a whole; the scenario's line sums it up */
     describe_part(text, "snapshots", verdict->snapshots, RULE_COLUMNS);
     describe_part(text, "message", verdict->quote, SIZE_MAX);
     describe_part(text, "seen", verdict->seen, SIZE_MAX);
@@ -315,9 +318,10 @@ static void describe_warnings(const struct check_report *report, struct hive_buf
     for (enum warning_kind kind = 0; kind < WARNING_KINDS; kind++) {
         if (report->warnings[kind])
             hive_buffer_append_text(text, "\n");
-        describe_part(text, "warning", report->warnings[kind], RULE_COLUMNS);
         if (breach_of(report, kind))
             explain_briefly(report, breach_of(report, kind), text);
+        else
+            describe_part(text, "warning", report->warnings[kind], RULE_COLUMNS);
     }
 }
 

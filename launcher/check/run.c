@@ -4,7 +4,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "check/clients.h"
 #include "check/slips.h"
@@ -30,18 +29,20 @@ void run_read_step(const struct run *run, char step[TRIAL_TEXT])
     pthread_mutex_unlock(&steps_lock);
 }
 
-/* Saves the recording of a trial with a failure or a minor breach. Gives its verdict the paths of the logs
- * and the recording, and the commands that repeat and replay the trial. */
-static void keep_evidence(const struct run *run, struct trial *trial, struct verdict *verdict)
+/* Saves the recording of a trial with a failure or a minor breach in `directory`. Gives its verdict the paths
+ * of the logs and the recording there, and the commands that repeat and replay the trial. */
+static void keep_evidence(const struct run *run, struct trial *trial, const char *directory,
+                          struct verdict *verdict)
 {
     struct hive_error error;
     struct hive_buffer watch = {0};
-    char *recording = hive_format("%s/" RECORDING_NAME, trial->config.directory);
-    verdict->repeat = hive_strdup(run->repeat);
-    verdict->logs = hive_format("%s/logs", trial->config.directory);
+    char *recording = hive_format("%s/" RECORDING_NAME, directory);
+    verdict->repeat = hive_format("%s%s", run->repeat, verdict->clause && run->is_strict ? " --strict" : "");
+    verdict->logs = hive_format("%s/logs", directory);
     int64_t at_ms = network_note_at(trial->network, verdict->at_us / 1000 + 1, verdict->reason,
                                     verdict->kind == VERDICT_BROKEN);
-    if (network_save_recording(trial->network, recording, &error)) {
+    if (hive_file_make_directories(directory, 0700, &error) ||
+        network_save_recording(trial->network, recording, &error)) {
         hive_options_print_error(&error);
         free(recording);
         return;
@@ -52,29 +53,30 @@ static void keep_evidence(const struct run *run, struct trial *trial, struct ver
     verdict->watch = hive_buffer_take(&watch);
 }
 
-/* Replaces the run's verdict with that of the trial, but keeps the warnings of earlier attempts. Returns true
- * if the trial has left evidence of a failure or a minor breach in its directory. */
-static bool judge(struct run *run, struct trial *trial)
+/* Replaces the run's verdict with that of the trial, but keeps the warnings of earlier attempts. The
+ * evidence of a trial that has only minor breaches belongs in the directory `aside`. */
+static void judge(struct run *run, struct trial *trial, const char *aside)
 {
     struct verdict earlier = run->verdict;
+    for (int kind = 0; kind < MINOR_BREACHES; kind++)
+        if (earlier.breaches[kind]) /* the evidence of one attempt is enough */
+            trial->contract.minor_breaches[kind].clause = NULL;
     verdict_init(&run->verdict, run->scenario, trial);
     for (enum warning_kind kind = 0; kind < WARNING_KINDS; kind++)
         if (!run->verdict.warnings[kind] && earlier.warnings[kind])
             run->verdict.warnings[kind] = hive_strdup(earlier.warnings[kind]);
-    bool has_evidence = verdict_is_failure(&run->verdict);
-    if (has_evidence)
-        keep_evidence(run, trial, &run->verdict);
+    bool is_failure = verdict_is_failure(&run->verdict);
+    if (is_failure)
+        keep_evidence(run, trial, run->directory, &run->verdict);
     for (int kind = 0; kind < MINOR_BREACHES; kind++) {
         if (run->verdict.breaches[kind]) {
-            keep_evidence(run, trial, run->verdict.breaches[kind]);
-            has_evidence = true;
+            keep_evidence(run, trial, is_failure ? run->directory : aside, run->verdict.breaches[kind]);
         } else {
             run->verdict.breaches[kind] = earlier.breaches[kind];
             earlier.breaches[kind] = NULL;
         }
     }
     verdict_finish(&earlier);
-    return has_evidence;
 }
 
 /* Runs one trial of the scenario, and stores its verdict in `run`. Returns true if the situation did not
@@ -83,26 +85,26 @@ static bool attempt(struct run *run)
 {
     struct trial trial;
     struct verdict *verdict = &run->verdict;
-    bool has_missed = false, has_evidence = false;
-    /* If an earlier attempt has left its evidence in the run's directory, this one gets a subdirectory. */
-    char *directory =
-        access(run->directory, F_OK) == 0
-            ? hive_format("%s/%s-%d", run->directory, run->scenario->name, run->settings.attempt + 1)
-            : hive_strdup(run->directory);
-    char *data = hive_format("%s/data", directory);
-    run->result = trial_init(&trial, &run->settings, directory, clients_on_reply, &run->error);
+    bool has_missed = false;
+    char *aside = hive_format("%s/%d", run->aside, run->settings.attempt + 1);
+    char *logs = hive_format("%s/logs", run->directory), *kept_logs = hive_format("%s/logs", aside);
+    char *data = hive_format("%s/data", run->directory);
+    run->result = trial_init(&trial, &run->settings, run->directory, clients_on_reply, &run->error);
     if (!run->result) {
         scenario_run(run->scenario, &trial);
-        has_evidence = judge(run, &trial);
+        judge(run, &trial, aside);
         has_missed = verdict->kind == VERDICT_NOT_TESTED && !trial.is_miss_final && !verdict->was_stopped;
         run->settings.left_ms = trial.left_ms;
         trial_finish(&trial);
     }
-    hive_file_remove_tree(has_evidence ? data : directory, NULL);
+    rename(logs, kept_logs); /* has no effect unless keep_evidence has created `aside` */
+    hive_file_remove_tree(verdict_is_failure(verdict) ? data : run->directory, NULL);
     if (verdict_is_failure(verdict) && !verdict->acknowledged && run->is_first && !run->settings.is_lab)
         slips_try_options(verdict, &run->settings, data);
     free(data);
-    free(directory);
+    free(kept_logs);
+    free(logs);
+    free(aside);
     return has_missed;
 }
 
@@ -139,4 +141,5 @@ void run_discard(struct run *run)
 {
     verdict_finish(&run->verdict);
     hive_file_remove_tree(run->directory, NULL);
+    hive_file_remove_tree(run->aside, NULL);
 }

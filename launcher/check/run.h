@@ -11,10 +11,12 @@ struct run {
     const struct scenario *scenario;
     struct trial_settings settings;
     int attempts;
-    /* This is the first run of the check. If the program serves no request in it, other options are tried. */
-    bool is_first;
-    /* The directory in which a failure is kept, and the command that repeats the run. Both are owned. */
-    char *directory, *repeat;
+    /* Whether a minor breach fails the check, and whether this is its first run. If the program serves no
+     * request in the first run, other options are tried. */
+    bool is_strict, is_first;
+    /* The directory in which a failure is kept, the one for attempts with only minor breaches, and the
+     * command that repeats the run. All are owned. */
+    char *directory, *aside, *repeat;
 
     /* Valid after run_has_ended: 0 and a verdict, which the caller finishes, or a negative errno and
      * `error`. */
@@ -34,7 +36,7 @@ int run_start(struct run *run, struct hive_error *error);
 bool run_has_ended(struct run *run);
 /* Returns true if more than half of the run's time limit is left for another attempt. */
 bool run_may_repeat(const struct run *run);
-/* Frees the verdict of the run, and removes the directory with its logs and recording. */
+/* Frees the verdict of the run, and removes the directories with its logs and recordings. */
 void run_discard(struct run *run);
 /* Copies the text of the run's current step to `step`. It may be called while the run's thread is active. */
 void run_read_step(const struct run *run, char step[TRIAL_TEXT]);

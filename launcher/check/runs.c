@@ -9,6 +9,7 @@
 #include "check/machine.h"
 #include "check/slips.h"
 #include "hive/clock.h"
+#include "hive/file.h"
 #include "hive/memory.h"
 
 #define START_GAP_MS 100 /* so that the samples show the load that the last start has added */
@@ -199,6 +200,11 @@ static void report_next(struct plan *plan)
         verdict_finish(verdict);
         return;
     }
+    bool has_new_breach = false;
+    for (int kind = 0; kind < MINOR_BREACHES; kind++)
+        has_new_breach |= verdict->breaches[kind] && !report->warnings[WARNING_BREACH + kind];
+    if (!has_new_breach) /* the report names the evidence of only the first breach of each kind */
+        hive_file_remove_tree(runs->items[plan->reported - 1].aside, NULL);
     for (enum warning_kind kind = 0; kind < WARNING_KINDS; kind++)
         check_report_warn(report, kind, verdict->warnings[kind]);
     report->verdicts[report->count] = *verdict;

@@ -17,8 +17,9 @@ struct scenario {
     enum { LAB_RUNS, LAB_SKIPS, LAB_WHOLE_LOG } lab;
     /* A second part for a lab, which follows if the first one has passed; or NULL. See endings.h. */
     void (*ending)(struct trial *trial);
-    /* What happens in the second part, for the explanation of a failure or a warning. */
-    const char *ending_text;
+    /* The second part in a few words for the scenario's line, and its plan for an explanation. A failure may
+     * come before the planned events. */
+    const char *ending_name, *ending_text;
     /* A reply of a wrong form fails this scenario. Other scenarios go on, so that one slip does not hide
      * their results. */
     bool judges_types;

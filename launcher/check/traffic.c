@@ -316,6 +316,7 @@ void traffic_on_sent(void *context, const struct transit *transit, bool is_lost)
     add_to_tally(&traffic->tally, transit);
     traffic->messages++;
     receiver->received++;
+    receiver->received_term = transit->clue.term;
     if (receiver->partner != transit->from)
         receiver->partner_changed = traffic->messages;
     receiver->partner = transit->from;

@@ -65,8 +65,9 @@ struct sender {
     uint64_t candidate_term;
     /* The highest term in a message of the replica, or 0. */
     uint64_t highest_term;
-    /* The count of the messages that this replica got. */
+    /* The count of the messages that this replica got, and the term in the last one, or 0. */
     int64_t received;
+    uint64_t received_term;
     /* The sender of the last message that this replica got. `partner_changed` is the count of all messages
      * when that sender last changed. */
     int partner;

@@ -170,20 +170,28 @@ static char *describe_rivals(const struct trial *trial)
 }
 
 /* Gives the verdict the steps up to its time, and what they show about the second part and about
- * snapshots. */
+ * snapshots. The snapshots of all peers share one step. */
 static void add_steps(struct verdict *verdict, const struct trial *trial)
 {
     struct hive_buffer snapshots = {0};
+    struct trial_step *shared = NULL;
     /* Step 0 is the start. */
     for (size_t i = 1; i < trial->step_count && trial->steps[i].at_us <= verdict->at_us; i++) {
         const struct trial_step *step = &trial->steps[i];
-        verdict->steps[verdict->step_count++] = *step;
+        if (step->kind != STEP_SNAPSHOTS || !shared)
+            verdict->steps[verdict->step_count++] = *step;
         if (step->kind == STEP_ENDING)
             verdict->ending_text = verdict->scenario->ending_text;
-        if (step->kind == STEP_SNAPSHOTS && verdict_is_failure(verdict))
+        if (step->kind != STEP_SNAPSHOTS)
+            continue;
+        shared = shared ? shared : &verdict->steps[verdict->step_count - 1];
+        shared->replicas |= step->replicas;
+        snprintf(shared->text, sizeof shared->text, "%s: a snapshot after every entry",
+                 trial_names(shared->replicas).text);
+        if (verdict_is_failure(verdict))
             hive_buffer_format(
-                &snapshots, "r%d got a call of Snapshot after every entry, up to index %" PRId64 "\n",
-                FIRST_OF(step->replicas) + 1, trial->contract.snapshot_indexes[FIRST_OF(step->replicas)]);
+                &snapshots, "%s %" PRId64 " at %s", snapshots.size ? "," : "after every entry, up to index",
+                trial->contract.snapshot_indexes[FIRST_OF(step->replicas)], trial_names(step->replicas).text);
     }
     verdict->snapshots = snapshots.data;
 }
@@ -223,7 +231,7 @@ static void add_warnings(struct verdict *verdict, const struct trial *trial)
         warnings[WARNING_SNAPSHOTS] =
             hive_strdup("Snapshot was called, but saved no snapshot, so part D of the lab was not tested");
     for (int kind = 0; kind < MINOR_BREACHES; kind++)
-        if (trial->contract.minor_breaches[kind].text)
+        if (trial->contract.minor_breaches[kind].clause)
             add_breach(verdict, trial, kind);
     if (*trial->slowness)
         warnings[WARNING_PACE] = hive_format("in %s, %s", verdict->scenario->name, trial->slowness);

@@ -60,7 +60,7 @@ struct verdict {
     size_t op_count, step_count;
     /* The scenario's `ending_text` if its second part had begun. It is not owned. */
     const char *ending_text;
-    /* A line for each peer of a lab that got a call of Snapshot after every entry. */
+    /* A line that names the peers of a lab that got a call of Snapshot after every entry. */
     char *snapshots;
     /* The rule that the observation itself contradicts, and the one that was under test; or NULL. */
     const struct rule *rule, *tested_rule;

@@ -87,29 +87,26 @@ static int write_seed(int64_t seed, const char *directory, struct hive_error *er
     return result;
 }
 
-static int is_run(const struct dirent *entry)
-{
-    return fnmatch("[0-9]*-*-*T??????Z-*", entry->d_name, 0) == 0;
-}
-
-/* Removes the oldest runs in `parent`, so that at most RUNS_KEPT remain once another one is added. */
-static void remove_old_runs(const char *parent)
+/* Removes the oldest runs with this prefix in `parent`, so that at most RUNS_KEPT remain once another one is
+ * added. */
+static void remove_old_runs(const char *parent, const char *prefix)
 {
     struct dirent **runs = NULL;
-    int count = scandir(parent, &runs, is_run, alphasort);
-    for (int i = 0; i < count; i++) {
+    char *pattern = hive_format("%s[0-9]*-*-*T??????Z-*", prefix);
+    for (int i = scandir(parent, &runs, NULL, alphasort), count = 0; i-- > 0;) {
         char *path = hive_format("%s/%s", parent, runs[i]->d_name);
-        if (count - i >= RUNS_KEPT)
+        if (fnmatch(pattern, runs[i]->d_name, 0) == 0 && ++count >= RUNS_KEPT)
             hive_file_remove_tree(path, NULL);
         free(path);
         free(runs[i]);
     }
+    free(pattern);
     free(runs);
 }
 
 /* Returns an unused path that is named after the current time and `name`. The time has no colons, because
  * some CI services refuse them. */
-char *artifacts_directory(const char *state, const char *name, const char *parent)
+char *artifacts_directory(const char *state, const char *prefix, const char *name, const char *parent)
 {
     char when[32];
     struct tm utc;
@@ -117,11 +114,11 @@ char *artifacts_directory(const char *state, const char *name, const char *paren
     strftime(when, sizeof when, "%FT%H%M%SZ", gmtime_r(&now, &utc));
     char *runs = hive_format("%s-runs", state);
     if (!parent)
-        remove_old_runs(runs);
-    char *directory = hive_format("%s/%s-%s", parent ? parent : runs, when, name);
+        remove_old_runs(runs, prefix);
+    char *directory = hive_format("%s/%s%s-%s", parent ? parent : runs, prefix, when, name);
     for (int number = 2; access(directory, F_OK) == 0; number++) { /* a named cluster, in the same second */
         free(directory);
-        directory = hive_format("%s/%s-%s.%d", parent ? parent : runs, when, name, number);
+        directory = hive_format("%s/%s%s-%s.%d", parent ? parent : runs, prefix, when, name, number);
     }
     free(runs);
     return directory;
@@ -149,7 +146,7 @@ void artifacts_keep(struct artifacts *artifacts, const struct hive_cluster_file 
     struct hive_error error;
     char *state = hive_memdup(cluster_file->directory,
                               (size_t)(strrchr(cluster_file->directory, '/') - cluster_file->directory));
-    char *directory = artifacts_directory(state, cluster_file->name, parent);
+    char *directory = artifacts_directory(state, "", cluster_file->name, parent);
     free(state);
     int result = hive_file_make_directories(directory, 0700, &error);
     artifacts_hold(artifacts, cluster_file);

@@ -24,8 +24,9 @@ void artifacts_keep(struct artifacts *artifacts, const struct hive_cluster_file 
                     const char *parent, int64_t seed);
 
 /* Returns an unused path for the files of the run `name`. The path is in `parent`. If that is NULL, it is in
- * a directory beside `state`, from which the oldest runs are removed. The caller frees the path. */
-char *artifacts_directory(const char *state, const char *name, const char *parent);
+ * a directory beside `state`, from which the oldest runs are removed. The last part of the path begins with
+ * `prefix`, and runs with different prefixes are counted separately. The caller frees the path. */
+char *artifacts_directory(const char *state, const char *prefix, const char *name, const char *parent);
 
 void artifacts_finish(struct artifacts *artifacts);
 

@@ -49,12 +49,12 @@ STALLS = {
 # These bugs pass, with a warning.
 MINOR_BUGS = {
     "no-faults": ("commit-lags", "the last command was not applied"),
-    "leader-killed": ("hasty-candidate", "elections in the time of one election timeout"),
+    "leader-killed": ("hasty-candidate", "elections in the time of one election timeout.*waits a whole timeout"),
     "stale-follower": ("refusal-resets", "while vote requests for an old log kept arriving"),
-    "two-candidates": ("ignore-reply-term", "still reported a leader"),
+    "two-candidates": ("ignore-reply-term", r"still reported a leader of term \d+ after replies from a peer in term (\d+) \(the check read term \1 "),
     "own-vote": ("old-append-resets", "while requests of earlier terms kept arriving"),
     "restart": ("saves-old-snapshots", "was replaced by that of index"),
-    "restarted-log": ("candidate-forgets", "GetState reported term"),
+    "restarted-log": ("candidate-forgets", "GetState reported term.*sent as a candidate.*restores it"),
 }
 
 

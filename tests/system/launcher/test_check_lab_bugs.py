@@ -1,5 +1,6 @@
 """`launcher check` with a real Raft behind the lab's adapter: each scenario convicts its typical bug, or is skipped."""
 
+import contextlib
 import json
 import pathlib
 import re
@@ -8,9 +9,11 @@ import time
 
 import pytest
 from check_pictures import judge_pictures
-from cluster import SLOWNESS
+from cluster import SLOWNESS, await_
 from lab_bugs import BUGS, BUGS_WITH_ONE_CALL, MINOR_BUGS, OTHER_BUGS, STALLS, TWO_COMMANDS, switches_for
 from labs import MANUAL, RAFT, SCENARIOS, check, use_go, write_lab
+from launched import LAUNCHER
+from terminal import Terminal
 
 JOBS = 5
 ROUNDS_S = 150 * SLOWNESS  # the round that begins last must still end within the time limit of a test
@@ -114,25 +117,27 @@ def test_a_minor_breach_fails_a_strict_check(state, package):
         if "warning" in (result := check(state, package, ".", "--only=restarted-log", "--strict")).stdout:
             break
     assert result.returncode == 8 and result.stdout.endswith("; --strict allows no term that a restart loses\n"), result
-    assert "with a warning: a term that a restart loses\n" in result.stdout and ": WARNING\n" in result.stdout, result
+    assert "with a warning: a term that a restart loses\n" in result.stdout and ": WARNING: term that a restart loses\n" in result.stdout, result
     parts = dict(re.findall(r"^  (repeat|watch|logs) +(.*)", result.stdout, re.MULTILINE))
     assert "--only restarted-log" in parts["repeat"] and pathlib.Path(parts["logs"], "r1.messages").exists()
+    assert "--strict" in shlex.split(parts["repeat"])
     assert "GetState reported term" in pathlib.Path(shlex.split(parts["watch"])[-1]).read_text()
 
 
 @pytest.mark.slow
 def test_the_logs_of_a_warning_outlast_further_attempts(state, tmp_path):
-    """The scenario cannot depose this leader, so it makes three attempts. The term falls only in the first one."""
+    """The scenario cannot depose this leader, so it makes three attempts. The term falls only until a warning is kept."""
     use_go(state)
     package = write_lab(tmp_path, 2025, "return rf.Term, rf.role == leader", """
-        if has["term-falls"] && rf.role == follower && rf.last() == 2 {
+        if kept, _ := os.ReadDir(os.Getenv("RUNS")); len(kept) == 1 && rf.role == follower && rf.last() == 2 {
             println("my own print")
             return 0, false
         }
         return rf.Term, rf.role == leader""", RAFT)
-    state.environment["LAB_FAULT"] = "leader-ignores-votes,[^/]*check-[0-9]+/deposed-append:term-falls"
-    for _ in rounds():
-        report = run_scenarios(state, package, ["deposed-append"], "--timeout=1m")
+    state.environment["LAB_FAULT"] = "leader-ignores-votes"
+    for number, _ in enumerate(rounds()):
+        runs = state.environment["RUNS"] = str(tmp_path / f"runs-{number}")
+        report = run_scenarios(state, package, ["deposed-append"], "--timeout=1m", "--artifacts", runs)
         if report["warnings"] and report["scenarios"][0]["result"] == "not_tested":
             break
     breach, = report["breaches"]
@@ -155,12 +160,29 @@ def test_a_failure_in_a_second_part_names_the_snapshots_that_were_taken(state, t
         if not (logs := re.search(r"\n  logs +(.*)", text)):
             continue
         printed = {log.stem for log in pathlib.Path(logs[1]).iterdir() if re.search(r"compacted \d*[1-9]\b", log.read_text())}
-        named = set(re.findall(r"(r\d) got a call of Snapshot after every entry", text))
-        if "s  in part 2\n" in text and named == printed:  # a call can also follow the failure
+        named = set(re.findall(r"r\d", "".join(re.findall(r"snapshots after every entry.*", text))))
+        if "s  part 2: a deposed leader" in text and named == printed:  # a call can also follow the failure
             break
-    assert "part 2 begins\n" in text and "\n  part 2    A rejection deposes a leader" in text, text
+    assert "part 2 begins\n" in text and "\n  part 2    The plan: depose a leader" in text and "s  part 2: a deposed leader" in text, text
     assert named == printed and bool(named) != bool(options), text
-    assert named == set(re.findall(r"(r\d): a snapshot after every entry", text)), text
+    assert not named or f"  {' '.join(sorted(named))}: a snapshot after every entry" in text, text
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name, fault, expected", [
+    ("isolated-write", "retry-when-deposed", r"^isolated-write: .*: a snapshot after every entry.*\n  snapshots after every entry"),
+    ("restart", "saves-old-snapshots", r"^  warning   in restart, .*: WARNING"),
+], ids=["second-part", "warning"])
+def test_an_explanation_fits_one_screen(state, package, name, fault, expected):
+    state.environment["LAB_FAULT"] = fault
+    for _ in rounds():
+        with contextlib.closing(Terminal(state.environment)) as terminal:
+            terminal.type(f"cd '{package}' && {LAUNCHER} check . --only={name} --artifacts=runs\n")
+            await_(lambda shown=terminal.text: re.search(r"\n\d passed.*\nready", shown()), "the check has ended", ROUNDS_S)
+            screen = terminal.text()
+        if re.search(r"\n  snapshots |: WARNING", screen):
+            break
+    assert re.search(expected, screen, re.MULTILINE | re.DOTALL), screen
 
 
 @pytest.mark.slow
