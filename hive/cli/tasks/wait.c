@@ -96,7 +96,8 @@ static int count_attempts(const cJSON *listing, const char *id)
 }
 
 /* Returns true if an instance of the service has failed in an attempt that began after `earlier_tasks`.
- * Otherwise, prints once that the next attempt is awaited. Sets `*result` if the request fails. */
+ * Otherwise, prints once that the next attempt is awaited, and sets `recovery_ms`. Sets `*result` if the
+ * request fails. */
 static bool has_failed_again(struct cli_wait *wait, const struct hive_task *service, enum hive_exit *result)
 {
     cJSON *listing = cli_task_named(wait->cli, service->name, result);
@@ -109,6 +110,8 @@ static bool has_failed_again(struct cli_wait *wait, const struct hive_task *serv
             continue;
         has_failed |= task.attempt > count_attempts(wait->earlier_tasks, task.id);
         pause_ms = MAX(pause_ms, task.restart_at_ms - cli_now_ms(listing));
+        if (task.started_at_ms)
+            wait->recovery_ms = MAX(wait->recovery_ms, task.restart_at_ms - task.started_at_ms);
     }
     if (listing && !has_failed && !wait->awaits_attempt) {
         cli_notice("%s has crashed: waiting for its next attempt, which begins in %.0f s",
@@ -119,6 +122,12 @@ static bool has_failed_again(struct cli_wait *wait, const struct hive_task *serv
     return has_failed;
 }
 
+/* Returns true if an instance has crashed several times in a row, and has not run for a minute since. */
+static bool has_crashed_lately(const struct hive_task *service)
+{
+    return strcmp(service->shortfall, "failing") == 0;
+}
+
 /* Returns true if the obstacle of the service makes the wait fail. Sets `*result` if a request fails. */
 static bool has_final_obstacle(struct cli_wait *wait, const struct hive_task *service, enum hive_exit *result)
 {
@@ -127,10 +136,18 @@ static bool has_final_obstacle(struct cli_wait *wait, const struct hive_task *se
     if (wait->has_failed)
         return true;
     if (strcmp(service->obstacle, "failing") == 0)
-        return !wait->earlier_tasks || has_failed_again(wait, service, result);
+        return !wait->earlier_tasks || is_late(wait) || has_failed_again(wait, service, result);
     /* Without a drone that takes the instance, the awaited attempt has no outcome. */
     bool lacks_drone = strcmp(service->obstacle, "room") == 0 || strcmp(service->obstacle, "drone") == 0;
-    return wait->awaits_attempt && lacks_drone;
+    return wait->earlier_tasks && lacks_drone && has_crashed_lately(service);
+}
+
+/* Returns true if the awaited attempt has not been up for long enough to count as a recovery. A program that
+ * starts slowly is up for a while before each of its crashes. */
+static bool may_crash_again(const struct cli_wait *wait, const struct hive_task *service)
+{
+    return wait->awaits_attempt && has_crashed_lately(service) &&
+           hive_clock_monotonic_ms() < wait->failing_seen_ms + wait->recovery_ms;
 }
 
 /* True if all instances stay up and none is outdated, or this will not happen: then `*result` is an error.
@@ -159,13 +176,16 @@ static bool is_settled(struct cli_wait *wait, const struct hive_task *service, e
             cli_failure_print_instance(wait->cli, service, service->revision);
         return true;
     }
-    if (strcmp(service->obstacle, "failing") == 0) /* the next attempt is awaited */
+    if (strcmp(service->obstacle, "failing") == 0) { /* the next attempt is awaited */
+        wait->failing_seen_ms = hive_clock_monotonic_ms();
         return *result != HIVE_EXIT_OK;
+    }
     bool is_up = is_in(service, "steady") || is_in(service, "draining") || is_in(service, "spreading") ||
                  (is_in(service, "stopping") && wait->goal != CLI_GOAL_SCALED);
     /* An instance that is up may not listen yet. The leader gives it a few seconds for that. */
     bool is_opening_ports = strcmp(service->shortfall, "starting") == 0;
-    if (!is_up || (is_opening_ports && !is_late(wait))) {
+    bool is_unproven = is_opening_ports || may_crash_again(wait, service);
+    if (!is_up || (is_unproven && !is_late(wait))) {
         show_progress(wait, service);
         return false;
     }
@@ -270,6 +290,11 @@ static void warn_of_shortfall(const struct cli_wait *wait, const struct hive_tas
 {
     if (!service->is_service || !*service->shortfall || strcmp(service->shortfall, "changing") == 0)
         return;
+    if (wait->awaits_attempt && has_crashed_lately(service) && !may_crash_again(wait, service)) {
+        cli_notice("%s runs again; 'hive apps' lists it as failing until it has run for a minute",
+                   cli_task_name(service));
+        return;
+    }
     cli_notice("warning: %s is %s: %s", cli_task_name(service), service->shortfall, service->progress);
     if (wait->has_shortfall)
         *wait->has_shortfall = true;

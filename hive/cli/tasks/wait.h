@@ -20,6 +20,9 @@ struct cli_wait {
     /* A listing of tasks, or NULL. The attempts that had begun by then cannot fail the wait for a service. */
     const cJSON *earlier_tasks;
     bool awaits_attempt; /* the service was failing, but only in such attempts; that was printed */
+    /* The service has recovered once it has not been seen failing for `recovery_ms`, which is the length of
+     * its last failed attempt and of the pause after that attempt. `failing_seen_ms` is monotonic. */
+    int64_t failing_seen_ms, recovery_ms;
     int polls;
     int revision;                       /* of the service after the change; 0: the one found first */
     bool has_failed, has_stopped_first; /* both were printed */

@@ -11,7 +11,7 @@ import pytest
 from cluster import HIVE, PATIENCE_S, TOKEN, await_, hive
 from data_apps import WAIT, do
 from programs import start_drone
-from releases import V1_4, V1_5, V1_6
+from releases import V1_4, V1_5, V1_6, V1_7
 from stale_proxy import StaleProxy
 
 ON_SSD = {"drone_labels": ["disk=ssd"]}
@@ -75,8 +75,8 @@ class Shop:
         (self.folder / "healthy").touch()
 
     def fragile(self, **keys):
-        """A service that crashes again and again while the file `broken` exists."""
-        script = "until [ -e broken ]; do sleep 0.05; done; exit 3"
+        """A service that crashes again and again while the file `broken` exists. With the file `slow`, each crash takes 4 s."""
+        script = "[ ! -e slow ] || sleep 4; until [ -e broken ]; do sleep 0.05; done; exit 3"
         return program(0, command=["sh", "-c", script], working_dir=str(self.folder), **keys)
 
     def release(self, version, migration=None):
@@ -235,9 +235,10 @@ def test_an_apply_fails_if_a_service_that_was_up_keeps_crashing_at_its_end(shop)
     assert "does not stay up" in said and "shop is ready" not in said
 
 
-def crash_worker_during_migration(shop, client=HIVE):
+def crash_worker_during_migration(shop, client=HIVE, *options):
     """Returns a deploy that has seen `worker` up and waits for its migration, while `worker` pauses after three crashes."""
-    deploy = shop.start("--wait", client=client, services={"worker": shop.fragile()}, jobs=shop.migration(1, depends_on=["worker"]))
+    deploy = shop.start("--wait", *options, client=client, services={"worker": shop.fragile()},
+                        jobs=shop.migration(1, depends_on=["worker"]))
     await_line(deploy, "migrate: created")
     (shop.folder / "broken").touch()
     await_(lambda: shop.task("worker")["obstacle"] == "failing", "the worker has crashed three times")
@@ -252,6 +253,42 @@ def test_a_worker_that_recovers_after_the_migration_does_not_fail_the_deploy(sho
     shop.finish_migrations()
     await_end(deploy, 0)
     assert release or shop.task("worker")["running"] == 1
+
+
+def await_pause(shop, restarts):
+    """Waits until the worker has crashed so many times. Its pause then takes 2 ** (restarts - 1) seconds."""
+    def pauses():
+        return any(task.get("restarts", 0) >= restarts for task in shop.cluster.request("GET", "/tasks").json()["tasks"])
+    await_(pauses, f"the worker has crashed {restarts} times")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("release", [V1_7, None], ids=["1.7.0", "present"])
+def test_a_worker_that_crashes_only_after_it_counts_as_up_fails_the_deploy(shop, release):
+    deploy = crash_worker_during_migration(shop, release.program() if release else HIVE)
+    await_pause(shop, 4)
+    (shop.folder / "slow").touch()
+    shop.finish_migrations()
+    assert "does not stay up" in await_end(deploy, 1)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("release", [V1_7, None], ids=["1.7.0", "present"])
+def test_a_worker_that_is_still_down_at_the_timeout_fails_the_deploy(shop, release):
+    """The fifth pause lasts from the 18th to the 34th second of the deploy, or is later on a busy machine."""
+    deploy = crash_worker_during_migration(shop, release.program() if release else HIVE, "--timeout=33s")
+    await_pause(shop, 5)
+    shop.finish_migrations()
+    assert "does not stay up" in await_end(deploy, 1)
+
+
+@pytest.mark.slow
+def test_an_apply_fails_if_the_crashed_worker_already_waits_for_a_drone(shop):
+    deploy = crash_worker_during_migration(shop)
+    do(shop.cluster, "drain", shop.cluster.drones[0].address)
+    await_(lambda: shop.task("worker")["obstacle"] == "room", "the worker's next attempt is due")
+    shop.finish_migrations()
+    await_end(deploy, 1)
 
 
 @pytest.mark.slow
