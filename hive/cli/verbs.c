@@ -231,7 +231,8 @@ const struct hive_command cli_verbs[] = {
          "is that of 'hive backup', which means its newest backup, or one backup in it. "
          "Nothing is restored if an archive or the snapshot does not match the checksums of the backup."
          "\n\nIf a port that the tasks publish is in use on this machine, and a node of another cluster runs "
-         "here, the tasks stay held, and the exit status is 6. Before a drill, read docs/backups.md.",
+         "here, that node gets 15 s to join, regardless of --timeout. Otherwise, the tasks stay held, and "
+         "the exit status is 6. Before a drill, read docs/backups.md.",
      .arguments_min = 1, .arguments_max = 1},
     {VERB(rollback), .completion = "service", .summary = "Return a service to an earlier revision",
      .synopsis = "ID|NAME",

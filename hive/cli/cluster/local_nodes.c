@@ -8,7 +8,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
-#include "hive/memory.h"
+#include "hive/process.h"
 
 #define COMMAND_BYTES 8192
 /* The number of arguments that share/packaging/static/start.c puts before those of the program. */
@@ -48,32 +48,36 @@ static bool shares_network(pid_t pid)
     return stat("/proc/self/net/unix", &own) == 0 && stat(path, &other) == 0 && own.st_ino == other.st_ino;
 }
 
-void local_nodes_add(struct local_nodes *nodes, pid_t pid)
+bool local_nodes_is_member(const struct survey_node *node, uint64_t group)
 {
-    nodes->items = hive_realloc(nodes->items, nodes->count + 1, sizeof *nodes->items);
-    nodes->items[nodes->count++] = hive_process_of(pid);
+    return strtoull(node->is_drone ? node->health.cluster : node->health.log_group, NULL, 16) == group;
 }
 
-void local_nodes_add_all(struct local_nodes *nodes)
+bool local_nodes_is_foreign(pid_t pid, const struct survey *survey, uint64_t group)
+{
+    uint64_t started_at = hive_process_of(pid).started_at;
+    for (size_t i = 0; i < survey->count; i++) {
+        const struct hive_health *health = &survey->nodes[i]->health;
+        /* A node in a container reports another pid than it has here. So the start time decides, unless /proc
+         * hides the process. */
+        bool is_same = started_at ? started_at == health->started_at : pid == health->pid;
+        if (is_same && local_nodes_is_member(survey->nodes[i], group))
+            return false;
+    }
+    return true;
+}
+
+bool local_nodes_has_foreign(const struct survey *survey, uint64_t group)
 {
     glob_t found = {0};
+    bool has_foreign = false;
     glob("/proc/[0-9]*", 0, NULL, &found);
-    for (size_t i = 0; i < found.gl_pathc; i++) {
+    for (size_t i = 0; i < found.gl_pathc && !has_foreign; i++) {
         pid_t pid = (pid_t)strtol(basename(found.gl_pathv[i]), NULL, 10);
         /* Process 1 of a container is only the parent of its node; see hive_process_fork_if_init. */
         if (pid != 1 && is_node(pid) && shares_network(pid))
-            local_nodes_add(nodes, pid);
+            has_foreign = local_nodes_is_foreign(pid, survey, group);
     }
     globfree(&found);
-}
-
-void local_nodes_remove(struct local_nodes *nodes, const struct hive_health *health)
-{
-    for (size_t i = nodes->count; i > 0; i--) {
-        struct hive_process *node = &nodes->items[i - 1];
-        /* A node in a container reports another pid than it has here. So the start time decides, unless /proc
-         * hides the process. */
-        if (node->started_at ? node->started_at == health->started_at : node->pid == health->pid)
-            *node = nodes->items[--nodes->count];
-    }
+    return has_foreign;
 }

@@ -2,21 +2,15 @@
 #ifndef CLI_CLUSTER_LOCAL_NODES_H
 #define CLI_CLUSTER_LOCAL_NODES_H
 
-#include "hive/api.h"
-#include "hive/process.h"
+#include "client/survey.h"
 
-/* A list of processes. Zeros are an empty list, and its owner frees `items`. */
-struct local_nodes {
-    struct hive_process *items;
-    size_t count;
-};
+/* Returns true if the node has answered its survey as a queen or drone of the cluster `group`. */
+bool local_nodes_is_member(const struct survey_node *node, uint64_t group);
 
-void local_nodes_add(struct local_nodes *nodes, pid_t pid);
+/* Returns true unless the survey shows that the process `pid` is a node of the cluster `group`. */
+bool local_nodes_is_foreign(pid_t pid, const struct survey *survey, uint64_t group);
 
-/* Adds all nodes that /proc shows and that share the ports of this process. */
-void local_nodes_add_all(struct local_nodes *nodes);
-
-/* Removes the node that has reported `health`, if the list has that node. */
-void local_nodes_remove(struct local_nodes *nodes, const struct hive_health *health);
+/* Returns true if /proc shows such a foreign node that shares the ports of this process. */
+bool local_nodes_has_foreign(const struct survey *survey, uint64_t group);
 
 #endif

@@ -35,6 +35,8 @@ struct entry {
     uint64_t least_generation;
     struct holder former;
     struct holder *target;
+    /* The data as the restored cluster recorded it before this command. */
+    struct data_record record;
 };
 
 struct restore {
@@ -47,8 +49,8 @@ struct restore {
 
     /* The id of the restored cluster. */
     uint64_t group;
-    /* True if that cluster is known to have been started from another backup than this one. */
-    bool has_other_origin;
+    /* True if that cluster is known to have been started from a newer backup than this one. */
+    bool has_newer_origin;
     struct holder *drones;
     size_t drone_count;
     cJSON *report;
@@ -162,13 +164,13 @@ static void compare_origin(struct restore *restore)
 
     struct raft_snapshot *given = hive_calloc(1, sizeof *given);
     char *path = hive_format("%s/" BACKUP_SNAPSHOT, restore->directory);
-    restore->has_other_origin = origin && !store_snapshot_verify(path, given, NULL) && given->index != origin;
-    if (restore->has_other_origin)
-        cli_notice("warning: this cluster was started from another backup (index %" PRIu64
-                   "), so its keys and "
-                   "programs may not fit the data of %s (index %" PRIu64 "). To get both from this backup, "
-                   "start a new cluster from it",
-                   origin, restore->directory, given->index);
+    if (origin && !store_snapshot_verify(path, given, NULL) && given->index != origin) {
+        restore->has_newer_origin = origin > given->index;
+        cli_notice(
+            "warning: this cluster was started from %s backup than %s, so its keys and programs may not "
+            "fit that data. To get both from one backup, start a new cluster from it",
+            restore->has_newer_origin ? "a newer" : "an older", restore->directory);
+    }
     free(path);
     free(given);
 }
@@ -283,7 +285,7 @@ static enum hive_exit look_up(const struct restore *restore, const struct entry 
 
 /* What `refuse_other_copy` needs: the data as the cluster records it, and the command that puts it back. */
 struct choice {
-    struct data_record record;
+    const struct data_record *record;
     char *command;
 };
 
@@ -298,7 +300,7 @@ static enum hive_exit refuse_other_copy(cJSON *page, void *context)
         struct data_record copy = {0};
         hive_json_read(row, data_record_fields, &copy, NULL);
         const char *drone = data_site_label(&copy.site);
-        if (strcmp(copy.condition, "newer") == 0 && strcmp(copy.name, choice->record.name) == 0)
+        if (strcmp(copy.condition, "newer") == 0 && strcmp(copy.name, choice->record->name) == 0)
             return cli_fail(HIVE_EXIT_CONFLICT,
                             "a copy of %s on %s is %s, and may have earlier or later files than the backup. "
                             "'hive data adopt %s %s %s' takes that copy, and '%s' takes the backup. Neither "
@@ -310,13 +312,12 @@ static enum hive_exit refuse_other_copy(cJSON *page, void *context)
 }
 
 /* Restores the data of one entry from its archive, unless a drone still has a copy that is recent enough. */
-static int put_back(struct restore *restore, const struct entry *entry)
+static int put_back(struct restore *restore, struct entry *entry)
 {
-    struct choice choice = {0};
-    const struct data_record *record = &choice.record;
+    const struct data_record *record = &entry->record;
     struct hive_buffer command = {0};
     char *path = backup_folder_archive(restore->directory, entry->name);
-    int status = look_up(restore, entry, &choice.record);
+    int status = look_up(restore, entry, &entry->record);
     /* A copy that the user has just adopted is still unmarked. */
     bool is_current = strcmp(record->condition, "current") == 0 || strcmp(record->condition, "unmarked") == 0;
     /* A machine that was brought back from an image has a current copy, too, but an older one. */
@@ -328,7 +329,7 @@ static int put_back(struct restore *restore, const struct entry *entry)
     hive_buffer_format(&command, "hive data restore %s", entry->name);
     words_append_quoted(&command, path);
     words_append_quoted(&command, data_site_label(&archive.site));
-    choice.command = command.data;
+    struct choice choice = {.record = record, .command = command.data};
     if (!status && !is_there)
         status = cli_each_page(&restore->cli, "/data?" CLI_PAGE, refuse_other_copy, &choice);
     if (!status && !is_there)
@@ -342,8 +343,6 @@ static int put_back(struct restore *restore, const struct entry *entry)
     else if (!status && !restore->cli.json)
         printf("restored %s on %s\n", label_of(entry), data_site_label(&archive.site));
     fflush(stdout);
-    if (!status && !is_there && restore->has_other_origin)
-        data_jobs_advise(&restore->cli, record);
     hive_buffer_finish(&command);
     free(path);
     return status;
@@ -380,6 +379,10 @@ static enum hive_exit release(struct restore *restore)
         cli_print_json(cJSON_Duplicate(restore->report, true));
     else if (!status)
         printf("%" PRId64 " task%s released\n", count, count == 1 ? "" : "s");
+    /* A job that is restarted is not held, so in a refused drill it would reach the real services. Data that
+     * was kept counts, too, since an earlier run of this command may have restored it. */
+    for (size_t i = 0; i < restore->count && !status && restore->has_newer_origin; i++)
+        data_jobs_advise(&restore->cli, &restore->entries[i].record);
     return status;
 }
 
@@ -390,8 +393,8 @@ static int restore_all(struct restore *restore)
     if (!restore->directory || read_contents(restore, &error))
         return cli_fail(HIVE_EXIT_FAILED, "%s", error.message);
     cJSON_AddStringToObject(restore->report, "backup", restore->directory);
-    if (!restore->cli.json)
-        printf("using the backup %s\n", restore->directory);
+    if (!restore->cli.json && !restore->cli.quiet)
+        cli_notice("using the backup %s", restore->directory);
     char *other = backup_folder_describe_other_choice(restore->cli.arguments.items[0]);
     if (other)
         cli_notice("warning: %s", other);

@@ -3,47 +3,67 @@
  * takes the port, with the real clients. Held tasks publish nothing, so it is enough not to release them.
  *
  * After a real loss, a surviving drone looks just the same until it changes over to the restored cluster. So
- * the check waits for that change. It does not wait for the port to become free, or for the other node to
- * end, since a restart of the real drone causes both. */
+ * the check waits for that change. A free port does not prove the change, since a restart of the real drone
+ * frees the port, too. The restored cluster must also have gained a drone that was already listening here
+ * when the check began. That drone is recognized by its own port, because a new --queen-host takes a new
+ * process. */
 #include "cli/cluster/restore_ports.h"
+
+#include <sys/param.h>
 
 #include "cli/cluster/local_nodes.h"
 #include "cli/tasks/task.h"
-#include "client/survey.h"
 #include "drone/shared_port.h"
 #include "hive/clock.h"
 
-/* A drone changes over after 5 s without its leader, and retries every 2 s; see drone/registration.c. */
+/* A drone changes over after 5 s without its leader, and retries every 2 s; see drone/registration.c.
+ * A short --timeout does not shorten this wait, or it would fail a restore after a real loss. */
 #define CHANGE_OVER_MS 15000
 #define PAUSE_MS       500
 
 struct check {
     const struct cli *cli;
     uint64_t group;
-    /* The published ports that are in use here, as a text for messages. */
+    /* The TCP ports on which something was listening when the check began. */
+    bool was_listening[UINT16_MAX + 1];
+
+    /* The other members describe the latest round. */
+    struct survey survey;
+    /* The number of drones of the restored cluster that run here on one of those ports. */
+    int own_count;
+    /* The published ports that others have here, as a text for messages. */
     struct hive_buffer ports;
-    /* True if one of those ports belongs to a program that is not a drone. */
-    bool has_other_program;
-    /* The nodes that may be behind those ports, and that are not known to belong to the restored cluster. */
-    struct local_nodes others;
-    /* True if the restored cluster would open its ports only on other machines. */
-    bool is_elsewhere;
+    /* True if another cluster may be behind one of the published ports. */
+    bool has_conflict;
 };
 
-/* Adds a port to the check if it is in use. If no drone has the port, it may be that of a program or a proxy
- * of any cluster on this machine. */
+/* Sets `was_listening` from a table of sockets in /proc. Only a listener has no remote port. */
+static void read_listeners(struct check *check, const char *path)
+{
+    char line[256], local[5], remote[5];
+    FILE *table = fopen(path, "re");
+    if (!table)
+        return;
+    while (fgets(line, sizeof line, table))
+        if (sscanf(line, "%*s %*[^:]:%4s %*[^:]:%4s", local, remote) == 2 && strcmp(remote, "0000") == 0)
+            check->was_listening[strtoul(local, NULL, 16)] = true;
+    fclose(table);
+}
+
+/* Adds a port to the check if others have it. If no drone has the port, it may be that of a program or a
+ * proxy of any cluster on this machine. */
 static void add_port(struct check *check, const char *name, const char *listen)
 {
     pid_t drone;
-    if (shared_port_find_drone(listen, &drone)) {
-        local_nodes_add(&check->others, drone);
-    } else if (shared_port_is_in_use(listen)) {
-        local_nodes_add_all(&check->others);
-        check->has_other_program = true;
-    } else {
+    bool is_published = shared_port_find_drone(listen, &drone);
+    if (is_published && local_nodes_is_foreign(drone, &check->survey, check->group))
+        check->has_conflict = true;
+    else if (!is_published && shared_port_is_in_use(listen))
+        check->has_conflict |= local_nodes_has_foreign(&check->survey, check->group);
+    else
         return;
-    }
-    hive_buffer_format(&check->ports, "%s%s of %s", check->ports.size ? ", " : "", listen, name);
+    hive_buffer_format(&check->ports, "%s%s had the port %s of %s", check->ports.size ? ", " : "",
+                       is_published ? "a drone of another cluster" : "an unknown program", listen, name);
 }
 
 static enum hive_exit add_held_ports(cJSON *page, void *check)
@@ -58,62 +78,84 @@ static enum hive_exit add_held_ports(cJSON *page, void *check)
     return HIVE_EXIT_OK;
 }
 
-/* Removes the nodes of the restored cluster from `others`, and sets `is_elsewhere`. */
-static void find_own_nodes(struct check *check)
+/* Surveys the restored cluster, and sets `own_count`. Returns false if that cluster would open its ports only
+ * on other machines. */
+static bool find_own_nodes(struct check *check)
 {
-    struct survey survey;
-    survey_discover(&check->cli->target, CLI_TIMEOUT_MS, &survey);
-    const struct survey_node *leader = survey_leader(&survey);
+    struct survey *survey = &check->survey;
+    survey_discover(&check->cli->target, MIN(check->cli->timeout_ms, CLI_TIMEOUT_MS), survey);
+    const struct survey_node *leader = survey_leader(survey);
     /* A cluster whose drones are not known yet may get one beside its leader. */
-    check->is_elsewhere = leader && (leader->health.drone_count || !shared_port_is_in_use(leader->address));
+    bool is_here = !leader || (!leader->health.drone_count && shared_port_is_in_use(leader->address));
     for (size_t i = 0; leader && i < leader->health.drone_count; i++) {
-        survey_add(&survey, leader->health.drones[i].address);
-        if (shared_port_is_in_use(leader->health.drones[i].address))
-            check->is_elsewhere = false;
+        if (shared_port_is_in_use(leader->health.drones[i].address)) {
+            survey_add(survey, leader->health.drones[i].address);
+            is_here = true;
+        }
     }
-    survey_wait(&survey);
-    for (size_t i = 0; i < survey.count; i++) {
-        const struct hive_health *health = &survey.nodes[i]->health;
-        const char *group = survey.nodes[i]->is_drone ? health->cluster : health->log_group;
-        if (strtoull(group, NULL, 16) == check->group)
-            local_nodes_remove(&check->others, health);
+    survey_wait(survey);
+    check->own_count = 0;
+    for (size_t i = 0; i < survey->count; i++) {
+        const struct survey_node *node = survey->nodes[i];
+        struct hive_address address;
+        bool is_own_drone = node->is_drone && local_nodes_is_member(node, check->group);
+        if (is_own_drone && !hive_address_parse(node->address, &address, NULL))
+            check->own_count += check->was_listening[address.port];
     }
-    survey_finish(&survey);
+    return is_here;
 }
 
-/* Waits until all of `others` have changed over to the restored cluster, and fails if one does not. */
-static enum hive_exit await_others(struct check *check)
+/* Finds out who has the published ports now. Prints any error. */
+static enum hive_exit run_round(struct check *check)
+{
+    enum hive_exit status = HIVE_EXIT_OK;
+    hive_buffer_finish(&check->ports);
+    check->has_conflict = false;
+    if (find_own_nodes(check))
+        status = cli_each_page(check->cli, "/tasks?unfinished=1&" CLI_PAGE, add_held_ports, check);
+    survey_finish(&check->survey);
+    return status;
+}
+
+/* Fails unless a drone ends the conflict by changing over to the restored cluster. `seen` describes the
+ * conflict. */
+static enum hive_exit await_change_over(struct check *check, const char *seen)
 {
     int64_t until_ms = hive_clock_monotonic_ms() + CHANGE_OVER_MS;
+    int first_count = check->own_count;
     if (!check->cli->quiet)
         cli_notice("a node of another cluster runs here: waiting up to %d s in case it joins this one",
                    CHANGE_OVER_MS / 1000);
-    while (check->others.count && hive_clock_monotonic_ms() < until_ms) {
+    while (hive_clock_monotonic_ms() < until_ms) {
         cli_pause(PAUSE_MS);
-        find_own_nodes(check);
+        enum hive_exit status = run_round(check);
+        if (status || (!check->has_conflict && check->own_count > first_count))
+            return status;
     }
-    if (!check->others.count)
-        return HIVE_EXIT_OK;
     return cli_fail(
         HIVE_EXIT_CONFLICT,
-        "the data is back, but no task was released: a node of another cluster runs here (process %d), and "
-        "published ports are in use: %s. The restored programs could write to that cluster's services, and "
-        "its clients to the restored ones. Rehearse on a machine outside that cluster. After a real loss, "
-        "free the ports and repeat this command. 'hive tasks release --all' goes on regardless",
-        (int)check->others.items[0].pid, check->ports.data);
+        "the data is back, but no task was released, since another cluster was running here, and %s. The "
+        "restored programs could write to that cluster's services, and its clients to the restored ones. If "
+        "this is a drill, stop the restored cluster now, since commands that name no cluster may reach it, "
+        "and "
+        "rehearse on another machine. After a real loss, restart any old drone here with the new "
+        "--queen-host, and repeat this command. 'hive tasks release --all' goes on regardless",
+        seen);
 }
 
 enum hive_exit restore_ports_check(const struct cli *cli, uint64_t group)
 {
     struct check check = {.cli = cli, .group = group};
-    enum hive_exit status = cli_each_page(cli, "/tasks?unfinished=1&" CLI_PAGE, add_held_ports, &check);
+    read_listeners(&check, "/proc/net/tcp");
+    read_listeners(&check, "/proc/net/tcp6");
+    enum hive_exit status = run_round(&check);
+    if (!status && check.has_conflict) {
+        char *seen = hive_buffer_take(&check.ports);
+        status = await_change_over(&check, seen);
+        free(seen);
+    }
     if (!status && check.ports.size)
-        find_own_nodes(&check);
-    if (!status && !check.is_elsewhere && check.others.count)
-        status = await_others(&check);
-    if (!status && !check.is_elsewhere && check.has_other_program)
-        cli_notice("warning: another program on this machine gets the connections to %s", check.ports.data);
+        cli_notice("warning: %s, and gets the connections while it runs", check.ports.data);
     hive_buffer_finish(&check.ports);
-    free(check.others.items);
     return status;
 }

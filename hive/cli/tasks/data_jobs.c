@@ -51,6 +51,12 @@ void data_jobs_advise(const struct cli *cli, const struct data_record *data)
     struct search search = {.data = data, .newest = cJSON_CreateObject()};
     const cJSON *entry;
     bool is_first = true;
+    /* The command names the cluster as the user did. In a drill, the default may be the real cluster. */
+    struct hive_buffer options = {0};
+    if (cli->cluster)
+        hive_buffer_format(&options, " --cluster %s", cli->cluster);
+    for (size_t i = 0; i < cli->connect.count; i++)
+        hive_buffer_format(&options, " --connect %s", cli->connect.items[i]);
     if (*data->application && !cli->quiet && cli_each_page(cli, "/tasks?" CLI_PAGE, take_page, &search))
         cli_notice(
             "the jobs of %s could not be listed: 'hive apps' shows those that have run on the previous "
@@ -66,8 +72,9 @@ void data_jobs_advise(const struct cli *cli, const struct data_record *data)
                 "changes, such as a migration:",
                 data->application, data->name);
         is_first = false;
-        cli_notice("if %s depends on this data, 'hive restart --wait %s/%s' runs it again", job.name,
-                   data->application, job.name);
+        cli_notice("if this data lacks the changes of %s, 'hive restart --wait %s/%s%s' runs it again",
+                   job.name, data->application, job.name, options.size ? options.data : "");
     }
+    hive_buffer_finish(&options);
     cJSON_Delete(search.newest);
 }

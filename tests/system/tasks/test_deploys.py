@@ -723,8 +723,8 @@ def test_a_restore_names_the_jobs_that_may_have_changed_the_data(shop):
     shop.apply(*WAIT, **release)
     for name in "db.1", "dump.1":
         do(shop.cluster, "data", "save", name, f"{shop.folder}/{name}.tar")
-    assert "shop/dump'" not in do(shop.cluster, "data", "restore", "dump.1", f"{shop.folder}/dump.1.tar")
-    commands = re.findall(r"'hive (restart .*?)'", do(shop.cluster, "data", "restore", "db.1", f"{shop.folder}/db.1.tar"))
+    assert "--wait shop/dump" not in do(shop.cluster, "data", "restore", "dump.1", f"{shop.folder}/dump.1.tar")
+    commands = re.findall(r"'hive (restart .*?) --connect .*?'", do(shop.cluster, "data", "restore", "db.1", f"{shop.folder}/db.1.tar"))
     assert set(commands) - {"restart --wait shop/dump"} == {"restart --wait shop/migrate"}
     assert "migrate: unchanged" in shop.apply(*WAIT, **release) and len(shop.migrations()) == 2
     do(shop.cluster, "restart", "--wait", "shop/migrate")
