@@ -377,17 +377,16 @@ void tasks_go_to(struct tasks *tasks, const struct task *task)
 
 void tasks_go_to_submitted(struct tasks *tasks, const char *id, const char *name, bool is_service)
 {
-    char json[HIVE_ID_BYTES + HIVE_NAME_BYTES + 64];
-    struct task task;
-    snprintf(json, sizeof json, "{\"id\":\"%s\",\"name\":\"%s\",\"state\":\"pending\"}", id, name);
-    if (task_parse(json, strlen(json), TASK_TEXT_BYTES, &task, NULL))
-        return;
+    char none[] = "";
+    struct task task = {.number = task_number(id), .state_name = "pending", .exit_code = -1, .running = -1};
+    snprintf(task.id, sizeof task.id, "%s", id);
+    task.name = (char *)name; /* the list makes its own copies of the texts */
+    task.text = task.detail = task.waiting_for = task.progress = task.published = task.ports = none;
     task.is_service = is_service;
     task.submitted_ms = tasks_now_ms(tasks);
     struct task_list submitted = {.items = (struct task *[]){&task}, .count = 1};
     task_list_merge(&tasks->list, &submitted, false, false);
     tasks_go_to(tasks, &task);
-    task_finish(&task);
     list_again(tasks);
 }
 
