@@ -9,9 +9,9 @@
 #include "views/raft_log.h"
 
 #define TERM_COLUMNS     6
-#define TEXT_COLUMNS     32 /* at least */
-#define DECISION_CONTEXT 3  /* the entries that are listed before a decision */
-#define KEPT_ROWS        3  /* the rows that dropped entries leave for the entries that replaced them */
+#define TEXT_COLUMNS     32
+#define DECISION_CONTEXT 3 /* the entries that are listed before a decision */
+#define KEPT_ROWS        3 /* the rows that dropped entries leave for the entries that replaced them */
 
 struct shown {
     /* The repair that is shown, counted from 1 for the newest. 0 shows the logs as they are now. */
@@ -69,21 +69,8 @@ struct list {
     struct cells *cells;
     /* The rows that are still free. */
     struct area area;
-    int index_columns, text_columns;
+    int index_columns;
 };
-
-/* Returns the width of the column of texts for `count` entries from the index `first` on. Only decisions can
- * need more than TEXT_COLUMNS. */
-static int measure_texts(const struct decisions *decisions, uint64_t first, int count)
-{
-    int columns = TEXT_COLUMNS;
-    for (int i = 0; i < count; i++) {
-        const struct decision *decision = decisions_find(decisions, first + (uint64_t)i);
-        if (decision)
-            columns = MAX(columns, cells_width(decision->text) + 1);
-    }
-    return columns;
-}
 
 static void add_row(struct list *list, uint64_t index, uint64_t term, enum style style, const char *state)
 {
@@ -103,9 +90,10 @@ static void add_row(struct list *list, uint64_t index, uint64_t term, enum style
         cells_put(list->cells, column, row.row, TERM_COLUMNS - 1, view_term_style(term), number);
     column += TERM_COLUMNS;
     enum style text_style = is_decision && decision_has_line(decision) ? STYLE_HEADING : STYLE_NORMAL;
-    cells_put(list->cells, column, row.row, MIN(list->text_columns - 1, row.columns - column),
+    int width = is_decision ? MAX(TEXT_COLUMNS, cells_width(text) + 1) : TEXT_COLUMNS;
+    cells_put(list->cells, column, row.row, MIN(width - 1, row.columns - column),
               text ? text_style : STYLE_DIM, text ? text : "not known");
-    column += list->text_columns;
+    column += width;
     cells_put(list->cells, column, row.row, row.columns - column, style, state);
 }
 
@@ -160,8 +148,7 @@ static void draw_list(const struct view *view, const struct shown *shown, struct
     const struct raft_log_repair *repair = drop ? raft_log_repair(view->ui->raft_log, drop) : NULL;
     uint64_t last = raft_log_last_index(view->model);
     char title[64];
-    struct list list = {view, cells, view_below(area, 1), MAX(snprintf(NULL, 0, " %" PRIu64, last), 7),
-                        measure_texts(&view->model->decisions, shown->first, area.rows - 1)};
+    struct list list = {view, cells, view_below(area, 1), MAX(snprintf(NULL, 0, " %" PRIu64, last), 7)};
     if (area.rows < 2)
         return;
     snprintf(title, sizeof title, "%*s TERM  ENTRY", list.index_columns - 2, "INDEX");

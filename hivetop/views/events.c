@@ -1,6 +1,5 @@
 /* What happened, the newest first, and the results of the safety checks. */
 #include <inttypes.h>
-#include <sys/param.h>
 
 #include "client/story.h"
 #include "hive/clock.h"
@@ -11,7 +10,6 @@
 #define TIME_WIDTH_LESS 8
 #define TIME_WIDTH      12 /* with milliseconds, as elections are quick */
 #define AGE_WIDTH       4
-#define SIGN_WIDTH      4 /* with the blanks around the time and the sign */
 #define WIDE_COLUMNS    60
 
 static wchar_t sign_of(const struct event *event)
@@ -58,26 +56,13 @@ static int write_time(const struct view *view, const struct event *event, int co
     return width;
 }
 
-int view_events_columns(const struct view *view, int rows)
-{
-    const struct event *list[EVENT_CAPACITY];
-    int count = (int)ui_events(view->ui, view->model, list), columns = 0;
-    int first = view->ui->lists.scrolls[UI_PANEL_EVENTS].first;
-    for (int i = first; i < count && i < first + rows - 1; i++) {
-        char text[EVENT_TEXT_BYTES + 64];
-        view_event_text(&view->model->events, list[i], text, sizeof text);
-        columns = MAX(columns, AGE_WIDTH + SIGN_WIDTH + cells_width(text));
-    }
-    return columns;
-}
-
 void view_events(const struct view *view, struct cells *cells, struct area area)
 {
     const struct ui *ui = view->ui;
     const struct event *list[EVENT_CAPACITY];
     if (area.rows < 1)
         return;
-    int count = (int)ui_events(ui, view->model, list), height = area.rows - 1;
+    int count = (int)ui_events(ui, view->model, list), end = area.row + area.rows;
     int selected = (int)ui_selected_event(ui, list, (size_t)count),
         first = ui->lists.scrolls[UI_PANEL_EVENTS].first;
 
@@ -88,10 +73,15 @@ void view_events(const struct view *view, struct cells *cells, struct area area)
     else if (ui->is_print_out && !view->is_broken) /* on a terminal, c shows them */
         checks_line(&view->model->checks, tail, sizeof tail);
     view_heading(cells, area, &heading);
-    for (int i = 0; i < height && first + i < count; i++) {
-        const struct event *event = list[first + i];
+    /* Beside the picture, the panel is narrow but high, so long lines wrap. Scrolling needs one row for each
+     * event. */
+    bool wraps = area.row == view->panels.cluster.row && !view_is_focused(view, UI_PANEL_EVENTS);
+    for (int row = area.row; row < end; row++)
+        cells_tag(cells, area.column, row, area.columns, TAG(TAG_EVENT, 0));
+    for (int i = first, row = area.row + 1; i < count && row < end; i++) {
+        const struct event *event = list[i];
         char time[FORMAT_BYTES], text[EVENT_TEXT_BYTES + 64];
-        int row = area.row + 1 + i, width = write_time(view, event, area.columns, time);
+        int width = write_time(view, event, area.columns, time);
         view_event_text(&view->model->events, event, text, sizeof text);
         cells_put_right(cells, area.column + 1, row, width, STYLE_DIM, time);
         enum style style = event->kind == EVENT_ELECTED ? STYLE_LEADER
@@ -100,16 +90,19 @@ void view_events(const struct view *view, struct cells *cells, struct area area)
         cells_draw(cells, area.column + width + 2, row, style, sign_of(event));
         if (event->kind != EVENT_NOTE && event->level != EVENT_BAD)
             style = STYLE_NORMAL;
-        cells_put(cells, area.column + width + SIGN_WIDTH, row, area.columns - width - SIGN_WIDTH, style,
-                  text);
-        if (first + i == selected && view_is_focused(view, UI_PANEL_EVENTS)) {
+        struct area rest = {area.column + width + 3, row, area.columns - width - 3, end - row};
+        int rows = 1;
+        if (wraps)
+            rows = view_paragraph(cells, rest, 0, "", 0, style, text);
+        else
+            cells_put(cells, rest.column + 1, row, rest.columns - 1, style, text);
+        if (i == selected && view_is_focused(view, UI_PANEL_EVENTS)) {
             cells_put(cells, area.column, row, 1, STYLE_NORMAL, ">");
             cells_mark(cells, area.column, row, area.columns);
         }
+        for (; rows > 0 && row < end; rows--, row++)
+            cells_tag(cells, area.column, row, area.columns, TAG(TAG_EVENT, i + 1));
     }
-    for (int i = 0; i < area.rows; i++)
-        cells_tag(cells, area.column, area.row + i, area.columns,
-                  TAG(TAG_EVENT, i > 0 && first + i <= count ? first + i : 0));
 }
 
 /* ---- view why ---- */

@@ -170,8 +170,6 @@ static void place_panels(const struct view *view, struct ui *ui, int columns, in
         else
             content.election_rows_min = MIN(content.election_rows_min, SHORT_ELECTION_ROWS);
     }
-    panels_make(columns, rows, &content, panels); /* the first pass finds how many events are visible */
-    content.event_columns = view_events_columns(view, panels->events.rows);
     panels_make(columns, rows, &content, panels);
     ui->lists.room[UI_PANEL_QUEENS] = panels->queens.rows - 1;
     ui->lists.room[UI_PANEL_DRONES] = panels->drones.rows - 1 - panels->has_drones_in_line;

@@ -60,8 +60,6 @@ struct panels_content {
     int election_rows, election_rows_min;
     /* It may take rows from the nodes and the events. */
     bool is_election_new;
-    /* The width that the visible events need. It changes the height of no panel. */
-    int event_columns;
 };
 
 void panels_make(int columns, int rows, const struct panels_content *content, struct panels *panels);

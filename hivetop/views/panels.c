@@ -26,7 +26,8 @@
 #define LANES_COLUMNS      53 /* for the times and texts of an election */
 #define LANE_COLUMNS       4
 #define LANES_MIN          5  /* fewer lanes get as much width as this many */
-#define SIDE_COLUMNS_MIN   36 /* for a panel beside the events */
+#define EVENTS_COLUMNS     93 /* for a decision about a program whose name has 23 characters */
+#define SIDE_COLUMNS_MIN   35 /* for a panel beside the events */
 #define COLUMN_GAP         2
 #define NOTICE_ROWS        1 /* the height that a notice rarely exceeds */
 #define LOAD_ROWS          1
@@ -139,25 +140,26 @@ static void make_side(struct area *below, const struct panels_content *content, 
     panels->messages = right;
 }
 
-/* Narrows the area of the events to `columns`, or to what their lines need, and returns the part at its
- * right. That part keeps SIDE_COLUMNS_MIN. */
-static struct area take_beside_events(struct area *events, int columns, const struct panels_content *content)
+/* Places the events in `area`. At their right go the tasks, or commits that had no room above, or the
+ * messages. Tasks that would leave the events less than `wanted` columns go below them, or are left out. The
+ * notice does not count for that, since it comes and goes. */
+static void make_lists(struct area area, int wanted, const struct panels_content *content,
+                       struct panels *panels)
 {
-    int most = events->columns - COLUMN_GAP - SIDE_COLUMNS_MIN;
-    return take_right(events, MAX(columns, MIN(content->event_columns, most)));
-}
-
-/* Places the tasks or the messages at the right of `area`, and the events in the rest. The tasks are left out
- * if they would cut a line of the events. */
-static void make_lists(struct area area, const struct panels_content *content, struct panels *panels)
-{
-    if (content->has_tasks) {
-        if (content->event_columns + COLUMN_GAP + SIDE_COLUMNS_MIN <= area.columns)
-            panels->tasks = take_beside_events(&area, area.columns / 2, content);
-    } else if (content->has_messages && !content->has_details) {
-        panels->messages = take_beside_events(&area, left_columns(area.columns, content), content);
-    }
+    int columns = MAX(area.columns / 2, MIN(wanted, area.columns - COLUMN_GAP - SIDE_COLUMNS_MIN));
+    int half = (area.rows + content->notice_rows) / 2;
+    bool lacks_commits = content->has_commits && panels->cluster.rows > 0 && panels->commits.rows == 0;
     panels->events = area;
+    if (content->has_tasks && columns >= wanted) {
+        panels->tasks = take_right(&panels->events, columns);
+    } else if (content->has_tasks && half > EVENTS_ROWS_MIN) {
+        panels->events.rows = MIN(half, area.rows);
+        panels->tasks = view_below(area, panels->events.rows);
+    } else if (lacks_commits && area.rows >= COMMITS_ROWS_MIN) {
+        panels->commits = take_right(&panels->events, columns);
+    } else if (content->has_messages && !content->has_details) {
+        panels->messages = take_right(&panels->events, columns);
+    }
 }
 
 /* Lays out the panels below the lists of nodes on a wide screen that has no stage. */
@@ -167,12 +169,7 @@ static void make_wide(struct area below, const struct panels_content *content, i
         make_side(&below, content, panels);
     int kept = gap + (content->has_tasks ? LISTS_ROWS : EVENTS_ROWS_MIN) * (content->has_details ? 2 : 1);
     panels->election = take_rows(&below, election_rows(content, below.rows, kept), gap);
-    if (content->has_tasks && content->has_details) {
-        panels->events = take_rows(&below, (below.rows - gap) / 2, gap);
-        panels->tasks = below;
-        return;
-    }
-    make_lists(below, content, panels);
+    make_lists(below, EVENTS_COLUMNS, content, panels);
 }
 
 /* Places the panel of commits at the right of the drones, or in their place if the system has no drones. */
@@ -344,24 +341,18 @@ static void make_middle(const struct stage_plan *plan, const struct panels_conte
     panels->drones.rows = MIN(drone_rows(content), plan->middle.rows);
 }
 
-/* Places the panels below the stage, in `area`. Commits that had no room above the stage may go here. As long
- * as there is no election, the events also take its place. */
+/* Places the panels below the stage, in `area`. As long as there is no election, the events also take its
+ * place. */
 static void make_below_stage(struct area area, const struct panels_content *content, struct panels *panels)
 {
     if (area.rows < PANEL_ROWS)
         area.rows = 0;
-    make_lists(area, content, panels);
-    bool lacks_commits = content->has_commits && panels->commits.rows == 0;
-    if (lacks_commits && !content->has_tasks && area.rows >= COMMITS_ROWS_MIN) {
-        panels->events = area;
-        panels->commits = take_beside_events(&panels->events, panels->election.columns, content);
-        panels->messages = (struct area){0};
-    }
+    make_lists(area, content->election_rows > 0 ? EVENTS_COLUMNS : panels->election.columns, content, panels);
     if (content->election_rows > 0)
         return;
     panels->events.columns = MIN(panels->events.columns, panels->election.columns);
+    panels->events.rows += area.row - panels->election.row;
     panels->events.row = panels->election.row;
-    panels->events.rows = area.row + area.rows - panels->election.row;
     panels->election = (struct area){0};
 }
 

@@ -161,7 +161,7 @@ void view_newest_tasks(const struct view *view, struct cells *cells, struct area
             format_append(title, sizeof title, ", %lld lost", (long long)counts->lost);
     }
     char age[FORMAT_BYTES], tail[FORMAT_BYTES + 16] = "t all";
-    bool is_stale = !view->ui->moment.shown_ms && tasks_is_stale(tasks);
+    bool is_stale = tasks_is_stale(tasks);
     if (is_stale) {
         format_age(view->model->now_ms - tasks->listed_ms, age);
         snprintf(tail, sizeof tail, "from %s ago", age);
@@ -169,19 +169,14 @@ void view_newest_tasks(const struct view *view, struct cells *cells, struct area
     view_heading(cells, area, &(struct heading){title, false, tail, is_stale ? STYLE_BAD : STYLE_DIM});
     for (int i = 0; i < area.rows; i++) /* a click opens the list */
         cells_tag(cells, area.column, area.row + i, area.columns, TAG(TAG_KEY, 't'));
-    if (view->ui->moment.shown_ms)
-        cells_put(cells, area.column + 1, area.row + 1, area.columns - 1, STYLE_DIM,
-                  "not recorded for the past");
-    else if (!tasks->is_complete && !tasks->shown_count && area.rows > 1)
+    if (!tasks->is_complete && !tasks->shown_count && area.rows > 1)
         cells_put(cells, area.column + 1, area.row + 1, area.columns - 1, STYLE_DIM,
                   view_no_tasks(view, tasks));
     struct newest_row rows[NEWEST_ROWS];
-    int count = view->ui->moment.shown_ms ? 0 : list_newest(view, area.rows - 1, rows), width = NAME_COLUMNS;
-    for (int i = 0; i < count; i++) {
-        int own = cells_width(tasks_drone(tasks, rows[i].task));
-        width = own > width ? own : width;
-    }
-    width = width < area.columns / 3 ? width : area.columns / 3;
+    int count = list_newest(view, area.rows - 1, rows), width = NAME_COLUMNS;
+    for (int i = 0; i < count; i++)
+        width = MAX(width, cells_width(tasks_drone(tasks, rows[i].task)));
+    width = MIN(width, area.columns / 3);
     for (int i = 0; i < count; i++) {
         struct area row = {area.column, area.row + 1 + i, area.columns, 1};
         draw_newest(view, rows[i].task, width, cells, row);

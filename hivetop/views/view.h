@@ -82,8 +82,6 @@ bool view_is_used_drone(const struct node *node);
 /* The drone is well and has never had a task, so it can share one line with others like it. A drone that is
  * idle between two tasks keeps its row: otherwise, the panels would move all the time. */
 bool view_is_idle_drone(const struct view *view, const struct node *node);
-/* Returns the width that a panel of events with this many rows needs to show its lines whole. */
-int view_events_columns(const struct view *view, int rows);
 void view_events(const struct view *view, struct cells *cells, struct area area);
 /* From the line `first` on; `is_paged`: the page keys scroll them. */
 void view_details(const struct view *view, struct cells *cells, struct area area, int first, bool is_paged);

@@ -133,19 +133,41 @@ TEST(the_drones_cost_no_queen_its_frame)
     }
 }
 
-TEST(the_tasks_cut_no_line_of_the_events)
+#define LONG_DECISION "leader q3 decided: thumbnail-render-worker goes to d2 (log entry 1234, on a majority)"
+
+/* Returns the row and column of the heading TASKS as one number, or -1 if the screen lacks that panel. */
+static int find_tasks(struct scene *scene, int columns, int rows)
+{
+    const char *text = screen_text(scene, columns, rows, false), *heading = strstr(text, "TASKS");
+    int place = 0;
+    if (!heading)
+        return -1;
+    for (; text < heading; text++)
+        place += *text == '\n' ? 1000 - place % 1000 : 1;
+    return place;
+}
+
+TEST(the_tasks_keep_their_place_and_cut_no_decision)
 {
     struct tasks tasks = {.model = &scene->model, .is_tail = true, .is_shown = true};
-    scene->ui.newest = &tasks;
-    for (int width = 40; width <= 112; width++) {
-        char *line = hive_format("%0*d", width, width);
-        model_take_event(&scene->model, EVENT_INFO, "%s", line);
-        assert_shows_at(scene, 120, 28, line);
-        if (width <= 70)
-            assert_shows_at(scene, 120, 28, "TASKS");
-        free(line);
+    for (int columns = 120; columns <= 200; columns += 5) {
+        calm_model(scene, 5, 3);
+        scene->ui.newest = &tasks;
+        int place = find_tasks(scene, columns, 26);
+        assert_true(place >= 0);
+        model_take_event(&scene->model, EVENT_INFO, "%0110d", 0);
+        model_take_event(&scene->model, EVENT_INFO, LONG_DECISION);
+        assert_int_equal(find_tasks(scene, columns, 26), place);
+        assert_shows_at(scene, columns, 26, LONG_DECISION);
+        scene->ui.newest = NULL;
     }
-    scene->ui.newest = NULL;
+}
+
+TEST(a_line_beside_the_picture_keeps_its_end)
+{
+    model_take_event(&scene->model, EVENT_INFO, LONG_DECISION);
+    assert_shows_at(scene, 120, 35, "CLUSTER");
+    assert_shows_at(scene, 120, 35, "on a majority)");
 }
 
 TEST(of_many_drones_the_picture_shows_those_that_work)
