@@ -55,6 +55,9 @@ struct live {
     struct cells shown;
     int last_key;
     int64_t last_key_ms;
+    /* More input followed the last key at once. This is only checked where it matters, since it takes
+     * time. */
+    bool is_followed;
     /* The last click that opened a question. */
     int click_column, click_row;
     int64_t click_ms;
@@ -172,14 +175,16 @@ static bool is_accident(struct live *live, int key)
     bool is_repeated = key == live->last_key && now_ms - live->last_key_ms < REPEAT_MS;
     live->last_key = key;
     live->last_key_ms = now_ms;
-    if (ui->top->is_unseen && ui->top->screen->kind != SCREEN_PROMPT)
+    bool is_question = ui->top->screen->kind != SCREEN_PROMPT;
+    if (ui->top->is_unseen && is_question)
         return true;
-    if (!input_is_answer(ui, key) || !(ui->top->is_unseen || is_repeated || screen_has_input(ALONE_MS)))
+    if (!input_is_answer(ui, key) ||
+        !(ui->top->is_unseen || (is_repeated && is_question) || live->is_followed))
         return false;
-    while (ui->top->screen->kind != SCREEN_PROMPT && screen_key() != KEYS_NONE)
+    while (is_question && screen_key() != KEYS_NONE)
         continue;
     live->last_key = KEYS_NONE;
-    ui->top->has_line_end = ui->top->text[0] != '\0';
+    ui->top->line_end = strlen(ui->top->text);
     ui_set_status(ui, playback_model(&live->app->playback), EVENT_WARNING,
                   "too many keys at once: press the last one again");
     return true;
@@ -264,11 +269,19 @@ static void take_key(struct live *live, int key)
     model_set_time(&app->model, hive_clock_monotonic_ms(), hive_clock_unix_ms());
     live->is_urgent = true;
     live->status_until_ms = 0;
+    struct layer *top = app->ui.top;
+    bool is_tab = key == KEYS_TAB && top->screen->keeps_blanks, was_followed = live->is_followed;
+    bool is_after_line = top->line_end && top->line_end == strlen(top->text) && key < KEYS_UP;
+    live->is_followed =
+        (is_tab || is_after_line || input_is_answer(&app->ui, key)) && screen_has_input(ALONE_MS);
+    if (is_after_line && !was_followed &&
+        !live->is_followed) /* a key that comes alone is typed, not pasted */
+        top->line_end = 0;
     if (is_accident(live, key))
         return;
     const struct model *shown = playback_model(&app->playback);
     /* A tab that more input follows at once is part of a paste that the terminal has not marked. */
-    if (key == KEYS_TAB && app->ui.top->screen->is_exact && screen_has_input(ALONE_MS))
+    if (is_tab && live->is_followed)
         input_paste(&app->ui, shown, "\t");
     unsigned reactions = key == KEYS_MOUSE   ? take_mouse(live)
                          : key == KEYS_PASTE ? input_paste(&app->ui, shown, screen_pasted())

@@ -110,8 +110,6 @@ static unsigned type_path(const struct press *press)
 {
     struct hive_buffer text = {0};
     struct hive_error error = {0};
-    if (press->code == KEYS_ESCAPE)
-        return press_reply(press, EVENT_INFO, "nothing was saved");
     if (press->code != KEYS_ENTER || !press->text[0])
         return prompt_key(press);
     size_t lines = messages_append_lines(press->ui->messages, &text);
@@ -146,10 +144,8 @@ static unsigned open_filter(const struct press *press)
 
 static unsigned open_save(const struct press *press)
 {
-    static const struct screen prompt = {
-        SCREEN_PROMPT,      "save to: ",     .text_bytes = MESSAGES_PATH_BYTES,
-        .is_exact = true,   .answers = "\r", .key = type_path,
-        .draw = view_prompt};
+    static const struct screen prompt = {EXACT_PROMPT("save to: ", MESSAGES_PATH_BYTES, "nothing was saved"),
+                                         .key = type_path, .draw = view_prompt};
     const struct messages *messages = press->ui->messages;
     time_t seconds = (time_t)(messages->unix_ms / 1000);
     struct tm now;

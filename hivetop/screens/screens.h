@@ -24,6 +24,10 @@ extern const struct screen *const all_screens[];
 extern const struct screen details_screen, events_screen, election_screen, raft_log_screen, help_screen,
     why_screen, checks_screen;
 
+/* Begins the definition of a prompt whose text is run or stored. Escape shows the status `nothing`. */
+#define EXACT_PROMPT(label, bytes, nothing)                                                                  \
+    SCREEN_PROMPT, (label), .text_bytes = (bytes), .is_exact = true, .canceled = (nothing)
+
 /* ---- overview.c, and the screens that are based on it ---- */
 
 /* NOW is a footer key that is shown only in the present. TIME_FOOTER has the keys for the past and for

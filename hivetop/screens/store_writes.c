@@ -50,22 +50,22 @@ static void take_typed_key(struct store *store, char *typed, char value[UI_INPUT
 
 static unsigned type_put(const struct press *press);
 
-#define PUT .text_bytes = UI_INPUT_BYTES, .is_exact = true, .key = type_put, .draw = view_prompt
+#define PUT(label)                                                                                           \
+    EXACT_PROMPT(label, UI_INPUT_BYTES, "nothing was written"), .key = type_put, .draw = view_prompt
 
-static const struct screen key_prompt = {SCREEN_PROMPT, "put the key: ", PUT};
-static const struct screen value_prompt = {SCREEN_PROMPT, "with the value: ", PUT, .answers = "\r"};
+static const struct screen key_prompt = {PUT("put the key: ")};
+static const struct screen value_prompt = {PUT("with the value: "), .keeps_blanks = true, .answers = "\r"};
 
 /* Handles a key in the two prompts of a put. Enter leads from the key to the value, and then to the
  * question. */
 static unsigned type_put(const struct press *press)
 {
     struct ui *ui = press->ui;
-    if (press->code == KEYS_ESCAPE)
-        return press_reply(press, EVENT_INFO, "nothing was written");
     if (press->code != KEYS_ENTER || (ui->top->screen == &key_prompt && !press->text[0]))
         return REACTION_NONE;
     if (ui->top->screen == &key_prompt) {
         take_typed_key(ui->store, press->text, ui_open(ui, &value_prompt)->text);
+        ui->top->is_unseen = false; /* Enter may be typed ahead, since a question follows */
     } else {
         hive_buffer_append_text(&ui->store->write.value, press->text);
         confirm(press, ACTION_PUT_KEY);

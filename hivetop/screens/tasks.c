@@ -108,8 +108,6 @@ static unsigned ask_task(const struct press *press)
 static unsigned type_replicas(const struct press *press)
 {
     int64_t replicas;
-    if (press->code == KEYS_ESCAPE)
-        return press_reply(press, EVENT_INFO, "nothing was scaled");
     if (press->code != KEYS_ENTER)
         return REACTION_NONE;
     if (hive_parse_int(press->text, 0, HIVE_REPLICAS, &replicas) == 0) {
@@ -127,8 +125,8 @@ static unsigned type_replicas(const struct press *press)
 static unsigned ask_service(const struct press *press)
 {
     static const struct screen prompt = {
-        SCREEN_PROMPT,   "number of instances: ", .text_bytes = UI_INPUT_BYTES, .is_exact = true,
-        .answers = "\r", .key = type_replicas,    .draw = view_prompt};
+        EXACT_PROMPT("number of instances: ", UI_INPUT_BYTES, "nothing was scaled"), .answers = "\r",
+        .key = type_replicas, .draw = view_prompt};
     const struct task *task = tasks_find_selected(press->ui->tasks);
     enum action_kind kind = (enum action_kind)press->argument;
     if (task && task->service)

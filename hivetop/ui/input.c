@@ -16,10 +16,12 @@
 #define TOO_LONG      "is too long"
 #define UNPRINTABLE   "has control characters or invalid bytes"
 
-static void set_flaw(struct layer *layer, const char *flaw)
+/* Returns why Enter refuses the text, or NULL if it does not. */
+static const char *find_flaw(const struct layer *layer)
 {
-    if (layer->screen->is_exact && !layer->flaw)
-        layer->flaw = flaw;
+    if (!layer->screen->is_exact)
+        return NULL;
+    return layer->line_end && strlen(layer->text) > layer->line_end ? SEVERAL_LINES : layer->flaw;
 }
 
 /* Applies a key to the field. Returns LINE_NOT_MINE if the screen has no field. */
@@ -27,51 +29,50 @@ static enum line_result edit_field(struct layer *layer, int key)
 {
     if (!layer->screen->text_bytes)
         return LINE_NOT_MINE;
-    if (layer->flaw && key == KEYS_CONTROL_U) /* the part behind the cursor has to go, too */
+    if (find_flaw(layer) && key == KEYS_CONTROL_U) /* the part behind the cursor has to go, too */
         layer->behind = 0;
-    size_t old_bytes = strlen(layer->text);
     enum line_result result = line_key(layer->text, layer->screen->text_bytes, &layer->behind, key);
-    if (result == LINE_NOT_MINE)
-        return result;
     if (result == LINE_FULL)
-        set_flaw(layer, TOO_LONG);
+        layer->flaw = TOO_LONG;
     if (key == KEYS_INVALID)
-        set_flaw(layer, UNPRINTABLE);
-    if (layer->has_line_end && strlen(layer->text) > old_bytes)
-        set_flaw(layer, SEVERAL_LINES);
-    layer->has_line_end = false;
+        layer->flaw = UNPRINTABLE;
+    if (result != LINE_NOT_MINE && strlen(layer->text) <= layer->line_end)
+        layer->line_end = 0;
     if (!layer->text[0])
         layer->flaw = NULL;
     return result;
 }
 
-/* Inserts pasted text at the cursor, without its final line ends. A search also omits the blanks around the
- * text. Control characters become blanks, but an exact field keeps tabs. */
+/* Inserts pasted text at the cursor, without the line ends around it. Most fields also omit the blanks around
+ * the text. Control characters become blanks, but an exact field keeps tabs. */
 static void paste_into_field(struct layer *layer, const char *text)
 {
-    const char *margin = layer->screen->is_exact ? "\r" : "\r\t ";
+    const char *margin = layer->screen->keeps_blanks ? "\r" : "\r\t ";
+    const char *start = text + strspn(text, layer->text[0] && layer->screen->keeps_blanks ? "" : margin);
     char line[KEYBOARD_PASTE_BYTES];
-    snprintf(line, sizeof line, "%s", layer->text[0] ? text : text + strspn(text, margin));
+    snprintf(line, sizeof line, "%s", start);
     for (size_t end = strlen(line); end > 0 && strchr(margin, line[end - 1]); end--)
         line[end - 1] = '\0';
     for (char *at = line; *at; at++) {
         bool is_control = (unsigned char)*at < ' ' || *at == KEYS_BACKSPACE;
         if (!is_control || (*at == '\t' && layer->screen->is_exact))
             continue;
-        set_flaw(layer, *at == '\r' ? SEVERAL_LINES : UNPRINTABLE);
+        layer->flaw = *at == '\r' ? SEVERAL_LINES : UNPRINTABLE;
         *at = ' ';
     }
     if (strstr(line, "\ufffd")) /* KEYS_INVALID */
-        set_flaw(layer, UNPRINTABLE);
+        layer->flaw = UNPRINTABLE;
     bool is_inserted = line_insert(layer->text, layer->screen->text_bytes, layer->behind, line);
     if (!is_inserted || strlen(text) > UI_INPUT_BYTES) /* the keyboard may have cut such a text */
-        set_flaw(layer, TOO_LONG);
+        layer->flaw = TOO_LONG;
+    if (!layer->line_end && strchr(start, '\r'))
+        layer->line_end = strlen(layer->text);
 }
 
 bool input_is_answer(const struct ui *ui, int key)
 {
     const char *answers = ui->top->screen->answers;
-    return answers && !ui->top->flaw && key > 0 && key < 0x80 && strchr(answers, key);
+    return answers && !find_flaw(ui->top) && key > 0 && key < 0x80 && strchr(answers, key);
 }
 
 bool input_wants_interrupt_key(const struct ui *ui)
@@ -93,6 +94,8 @@ static unsigned pass_key(struct ui *ui, const struct model *model, int key)
         return keys_press(ui, model, key);
     if (key == KEYS_CONTROL_C && !input_is_answer(ui, key))
         key = KEYS_ESCAPE; /* as in a shell, it cancels what is being typed or asked */
+    if (key == KEYS_ESCAPE && screen->canceled)
+        ui_set_status(ui, model, EVENT_INFO, "%s", screen->canceled);
     struct press press = {ui, model, ui->top->state, ui->top->text, key, 0};
     unsigned reactions = screen->key ? screen->key(&press) : REACTION_NONE;
     return close_if_asked(ui, screen, reactions | (key == KEYS_ESCAPE ? REACTION_BACK : 0));
@@ -109,11 +112,11 @@ unsigned input_key(struct ui *ui, const struct model *model, int key)
         return REACTION_NONE; /* nothing was asked, so it must not copy, or clear the result of the key */
     ui->status.text[0] = '\0';
     ui->selection.awaits_leader = false;
-    struct layer *top = ui->top;
-    enum line_result result = edit_field(top, key);
-    if (top->flaw)
-        ui_set_status(ui, model, EVENT_BAD, "refused: the text %s; Ctrl-U erases it, Esc cancels", top->flaw);
-    if (top->flaw && key == KEYS_ENTER)
+    enum line_result result = edit_field(ui->top, key);
+    const char *flaw = find_flaw(ui->top);
+    if (flaw)
+        ui_set_status(ui, model, EVENT_BAD, "refused: the text %s; Ctrl-U erases it, Esc cancels", flaw);
+    if (flaw && key == KEYS_ENTER)
         return REACTION_NONE;
     if (result != LINE_NOT_MINE)
         return result == LINE_EDITED ? pass_key(ui, model, KEYS_EDITED) : REACTION_NONE;

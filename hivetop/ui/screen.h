@@ -89,6 +89,10 @@ struct screen {
     size_t state_bytes, text_bytes;
     /* True if the text is run or stored, so that Enter must refuse a text that differs from the input. */
     bool is_exact;
+    /* True if the blanks around a pasted text belong to it, as in a command or a value. */
+    bool keeps_blanks;
+    /* The status that Escape shows, such as "nothing was saved", or NULL. */
+    const char *canceled;
     /* The screen's own keys, another screen whose keys work here as well, and the keys in the footer. */
     const struct key *keys;
     const struct screen *base;
@@ -118,10 +122,10 @@ struct layer {
     /* The text field, and the number of bytes between its cursor and its end. */
     char text[UI_INPUT_BYTES];
     size_t behind;
-    /* Why the text of an exact field differs from the input, such as "is too long", or NULL. */
+    /* Why the text differs from the input, such as "is too long", or NULL. */
     const char *flaw;
-    /* True if an Enter after the text was ignored, so that more text would be a second line. */
-    bool has_line_end;
+    /* The length that the text had when a line end was pasted, or 0. A longer text has a second line. */
+    size_t line_end;
 };
 
 /* Opens a screen on top of the stack, and returns its new layer. A screen is open at most once, so an older

@@ -45,7 +45,7 @@ def test_a_pasted_command_runs_unchanged_or_not_at_all(terminal, tmp_path, optio
 
 
 @each_kind_of_terminal
-def test_a_value_and_the_name_of_a_file_have_one_line(terminal, tmp_path, options):
+def test_a_value_has_one_line(terminal, options):
     terminal.press("b", "P", "k", "Enter")
     terminal.await_text("^with the value:")
     paste(terminal, "one\ntwo", options)
@@ -53,11 +53,61 @@ def test_a_value_and_the_name_of_a_file_have_one_line(terminal, tmp_path, option
     terminal.press("C-c")
     terminal.await_text("nothing was written")
     assert hive("get", "k", environment=terminal.environment).returncode != 0
-    terminal.press("q", "l", "s", "C-u")
+
+
+def test_the_name_of_a_file_has_one_line(terminal, tmp_path):
+    terminal.press("l", "s", "C-u")
     terminal.await_text("^save to:$")
-    paste(terminal, f"{tmp_path}/one\ntwo", options)
+    paste(terminal, f"{tmp_path}/one\ntwo", ["-p"])
     expect_refusal(terminal, "has several lines")
     assert not list(tmp_path.glob("one*"))
+
+
+@each_kind_of_terminal
+def test_two_pasted_lines_are_not_joined(terminal, options):
+    terminal.press("S")
+    paste(terminal, "echo one\n", options)
+    terminal.await_text("^run on a drone: echo one$")
+    paste(terminal, "echo two\n", options)
+    expect_refusal(terminal, "has several lines")
+
+
+@pytest.mark.parametrize("keys, name", [(["c"], "bc"), (["c", "BSpace", "d"], "bd")], ids=["typed", "corrected"])
+def test_a_command_can_be_edited_after_an_early_enter(terminal, tmp_path, keys, name):
+    terminal.press("S", f"touch {tmp_path}/b", "Enter")
+    terminal.await_text("press the last one again")
+    terminal.press(*keys)
+    terminal.await_text(f"/{name}$")
+    terminal.press("Enter")
+    await_((tmp_path / name).exists, "the command has run")
+
+
+def confirm_put(terminal, key, value):
+    terminal.await_text(rf"Put the key {key}\?")
+    terminal.press("y")
+    terminal.await_text(f"the key {key} written")
+    assert hive("get", key, environment=terminal.environment).stdout.decode() == value
+
+
+def test_fast_keys_put_a_key(terminal):
+    terminal.press("b", "P", "C-u", "k2", "Enter", "v2", "Enter")
+    confirm_put(terminal, "k2", "v2")
+    terminal.press("P", "C-u", "empty", "Enter", "Enter")
+    confirm_put(terminal, "empty", "")
+
+
+def test_fast_keys_save_the_log(terminal, tmp_path):
+    terminal.press("l", "s", "C-u", f"{tmp_path}/log2", "Enter", "q")
+    await_((tmp_path / "log2").exists, "the log is saved")
+
+
+def test_a_pasted_key_loses_the_blanks_around_it(terminal):
+    terminal.press("b", "P", "user/")
+    paste(terminal, " k3 ", ["-p"])
+    terminal.press("Enter", "v3")
+    terminal.await_text("value: v3$")
+    terminal.press("Enter")
+    confirm_put(terminal, "user/k3", "v3")
 
 
 def test_t_and_o_show_the_output_of_the_last_command(terminal):

@@ -49,7 +49,6 @@ def change(terminal):
     """Replaces the open value, deletes another key, and writes one that is not on the screen."""
     terminal.press("P", "Enter", "C-u")
     terminal.type("sesame 2")
-    terminal.await_text("value: sesame 2$")
     terminal.press("Enter")
     confirm(terminal, "Put the key config?", r"as text.*\n sesame 2")
     choose_prefix(terminal, "user/007")
@@ -57,9 +56,7 @@ def change(terminal):
     confirm(terminal, "Delete the key user/007?", "No key starts with this prefix")
     terminal.press("P", "C-u")
     terminal.type("config")
-    terminal.press("Enter", "3")
-    terminal.await_text("value: 3$")
-    terminal.press("Enter")
+    terminal.press("Enter", "3", "Enter")
     confirm(terminal, "Put the key config?", "the key config written")
     choose_prefix(terminal, "config")
     terminal.await_text(r"^>. config +1 +\d+ +\w+ +3$")
