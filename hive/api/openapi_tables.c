@@ -380,7 +380,7 @@ const struct api_meaning api_meanings[] = {
     {"Decision.former", "The name of the drone on which the program ran before"},
     {"partial", "Other instances of the service have yet to move from the former drone"},
     {"Decision.cause", "Why Hive itself has ended the program"},
-    {"program_names", "For people: the programs that become unreachable or reachable with the drone"},
+    {"Decision.task_count", "How many tasks become unreachable or reachable with the drone"},
     {"unsettled", "The service has an instance that is not ready, or too few or too many instances"},
     {"Decision.text", "What the entry does, in a few words"},
     {"starting_count", "How many of its tasks, the last ones in the list, are not ready yet"},

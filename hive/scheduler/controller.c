@@ -370,10 +370,9 @@ static void record_decision(struct controller *controller, const struct fsm *fsm
                             const struct fsm_command *command, const struct fsm_result *result)
 {
     struct decision decision;
-    if (!decision_of_command(fsm, command, result, &decision))
+    if (!decision_of_command(fsm, command, result, &controller->decisions, &decision))
         return;
     decision.term = queen_entry(controller->config.queen, decision.index)->term;
-    decision_recall_drones(&controller->decisions, &decision);
     decisions_add(&controller->decisions, &decision);
 }
 

@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/name_list.h"
 #include "scheduler/command_texts.h"
 #include "state/bytes.h"
 
@@ -18,17 +17,11 @@ struct runs {
     /* The drone of the last earlier run, or empty if the program has ended by itself since. The run of a
      * pending task's last attempt is an earlier one. */
     struct fsm_bytes former;
-    /* How many attempts have ended, and whether the last of them was a success. */
-    int ends;
-    bool has_succeeded;
 };
 
 static void count_run(const struct fsm_task_event *event, void *context)
 {
     struct runs *runs = context;
-    runs->ends += fsm_task_is_finished(event->state);
-    if (fsm_task_is_finished(event->state))
-        runs->has_succeeded = event->state == FSM_TASK_SUCCEEDED;
     if (event->state == FSM_TASK_FAILED || event->state == FSM_TASK_SUCCEEDED) {
         runs->former = (struct fsm_bytes){0};
     } else if (event->state == FSM_TASK_RUNNING && event->attempt == runs->attempt) {
@@ -105,9 +98,7 @@ static void take_run(const struct fsm *fsm, const struct fsm_task *task, struct 
 {
     struct runs runs = runs_of(task);
     struct fsm_task service;
-    bool repeats_on_purpose = runs.has_succeeded && task->restarts <= 1;
-    if (task->service || (runs.ends && !repeats_on_purpose))
-        decision->kind = DECISION_RUNNING;
+    decision->kind = DECISION_RUNNING;
     if (runs.present != 1)
         return; /* its drone has restarted it */
     bool is_of_new_service = task->service && !task->replaces && fsm_task_get(fsm, task->service, &service) &&
@@ -199,7 +190,7 @@ static enum decision_kind state_of_program(const struct fsm *fsm, const struct f
     if (task->state == FSM_TASK_LOST)
         return DECISION_LOST;
     if (task->state == FSM_TASK_SUCCEEDED)
-        return runs_of(task).ends > 1 ? DECISION_SUCCEEDED : DECISION_OTHER;
+        return DECISION_SUCCEEDED;
     return fsm_task_is_finished(task->state) ? DECISION_STOPPED : DECISION_OTHER;
 }
 
@@ -243,35 +234,26 @@ static bool take_task_command(const struct fsm *fsm, const struct fsm_command *c
     return true;
 }
 
-struct program_search {
-    const struct fsm *fsm;
-    struct name_list names;
-    struct fsm_task last;
-};
-
-static bool add_program(const struct fsm_task *task, void *context)
+/* Counts a task of the drone. The decision keeps a task only as long as all belong to one service. */
+static bool count_task(const struct fsm_task *task, void *context)
 {
-    struct program_search *search = context;
-    char name[DECISION_NAME_BYTES];
-    command_task_name(search->fsm, task->number, name);
-    name_list_add(&search->names, name);
-    search->last = *task;
-    return search->names.count <= NAME_LIST_MOST;
+    struct decision *decision = context;
+    if (decision->task_count == 0) {
+        decision->task = task->number;
+        decision->service = task->service;
+    } else if (!task->service || task->service != decision->service) {
+        decision->task = decision->service = 0;
+    }
+    decision->task_count++;
+    return true;
 }
 
-/* Names the programs of a drone that was removed or has returned. */
+/* Records the programs of a drone that was removed or has returned. */
 static void take_programs(const struct fsm *fsm, struct decision *decision)
 {
-    struct program_search search = {.fsm = fsm};
-    struct hive_buffer names = {0};
-    fsm_task_each_on_drone(fsm, decision->address, add_program, &search);
-    name_list_append(&names, &search.names, "other programs");
-    snprintf(decision->programs, sizeof decision->programs, "%s", names.size ? names.data : "");
-    hive_buffer_finish(&names);
-    if (search.names.count == 1) {
-        decision->task = search.last.number;
-        decision->service = search.last.service;
-    }
+    fsm_task_each_on_drone(fsm, decision->address, count_task, decision);
+    if (decision->task)
+        command_task_name(fsm, decision->task, decision->name);
 }
 
 /* Returns true if the command changes the state of a drone. */
@@ -300,7 +282,9 @@ static bool take_drone_command(const struct fsm *fsm, const struct fsm_command *
     }
 }
 
-void decision_recall_drones(const struct decisions *earlier, struct decision *decision)
+/* Replaces the addresses of drones in `decision` by the names that earlier decisions have for them. The state
+ * forgets a drone that leaves after a drain, although the programs of that drone may have yet to move. */
+static void recall_drones(const struct decisions *earlier, struct decision *decision)
 {
     for (size_t i = earlier->count; i-- > 0;) {
         const struct decision *known = &earlier->items[i];
@@ -311,8 +295,22 @@ void decision_recall_drones(const struct decisions *earlier, struct decision *de
     }
 }
 
+/* Returns true if a job runs or has succeeded, and no earlier decision about its name says otherwise. */
+static bool is_routine(const struct decisions *earlier, const struct decision *decision)
+{
+    if (decision->service || (decision->kind != DECISION_RUNNING && decision->kind != DECISION_SUCCEEDED))
+        return false;
+    for (size_t i = earlier->count; i-- > 0;) {
+        const struct decision *known = &earlier->items[i];
+        if (known->kind != DECISION_OTHER && decision_is_of_same_program(decision, known))
+            return known->kind == DECISION_SUCCEEDED || known->kind == decision->kind;
+    }
+    return true;
+}
+
 bool decision_of_command(const struct fsm *fsm, const struct fsm_command *command,
-                         const struct fsm_result *result, struct decision *decision)
+                         const struct fsm_result *result, const struct decisions *earlier,
+                         struct decision *decision)
 {
     uint64_t task = command->task ? command->task : result->task;
     if (result->status != FSM_OK)
@@ -321,6 +319,9 @@ bool decision_of_command(const struct fsm *fsm, const struct fsm_command *comman
         .index = fsm_applied_index(fsm), .time_us = command->time_ms * 1000, .kind = DECISION_OTHER};
     bool is_kept = task ? take_task_command(fsm, command, task, decision)
                         : command->drone.size && take_drone_command(fsm, command, decision);
+    if (!is_kept || is_routine(earlier, decision))
+        return false;
+    recall_drones(earlier, decision);
     decision->is_unsettled = decision->service && state_of_service(fsm, decision->service) == DECISION_OTHER;
-    return is_kept && command_text(fsm, command, decision->text, sizeof decision->text);
+    return command_text(fsm, command, decision->text, sizeof decision->text);
 }

@@ -159,12 +159,9 @@ void events_add_from_decision(struct events *events, const struct decisions *dec
                               const struct decision *decision, enum event_level level, const char *text)
 {
     const struct decision *previous = decisions_previous_in_line(decisions, decision);
-    const struct decision *quoted = decisions_quoted_end(decisions, decision);
     for (size_t i = events->count; i-- > 0;) {
         const struct decision *earlier = decisions_find(decisions, events->items[i].decision);
-        if (earlier && earlier == quoted)
-            events->items[i].kind = EVENT_STEP;
-        else if (earlier && (earlier == previous || decision_outdates(decision, earlier)))
+        if (earlier && (earlier == previous || decision_outdates(decision, earlier)))
             remove_at(events, i);
     }
     struct event *event = insert(events, decision->time_us);

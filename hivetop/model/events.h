@@ -18,7 +18,7 @@ enum event_level { EVENT_INFO, EVENT_GOOD, EVENT_WARNING, EVENT_BAD };
 
 enum event_kind {
     EVENT_OTHER,
-    EVENT_STEP,    /* of an election, or a failure that is over; only the complete list shows it */
+    EVENT_STEP,    /* of an election; only the complete list shows it */
     EVENT_ELECTED, /* `node` became leader */
     EVENT_LOST,    /* `node` died, was paused or stopped answering */
     EVENT_BACK,    /* the same process of `node` was resumed, or answers again */

@@ -43,6 +43,7 @@ void model_finish(struct model *model)
 
 void model_set_time(struct model *model, int64_t monotonic_ms, int64_t unix_ms)
 {
+    model_end_probations(model, unix_ms * 1000);
     model->now_ms = monotonic_ms;
     model->unix_ms = unix_ms;
 }

@@ -48,6 +48,9 @@ void model_observe(struct model *model, struct node *node, const struct health_r
 
 /* ---- programs.c ---- */
 
+/* Adds the lines of the attempts that outlast DECISION_PROBATION_US between the model's time and `now_us`. */
+void model_end_probations(struct model *model, int64_t now_us);
+
 /* Adds an event if `report` shows that a lost drone has returned, and has ended the programs that the leader
  * has given up there. The log has no entry for that. Call this before the node takes the report. */
 void model_report_old_copies(struct model *model, struct node *drone, const struct health_report *report);

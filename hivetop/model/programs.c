@@ -64,12 +64,27 @@ void model_take_decisions(struct model *model, const struct node *queen, const s
     bool is_history = !model->decisions.count; /* it is too late to see when those old copies ended */
     for (size_t i = 0; i < count; i++) {
         const struct decision *added = decisions_add(&model->decisions, &decisions[i]);
-        if (added && decisions_is_news(&model->decisions, added))
+        if (added && decisions_is_news(&model->decisions, added, model->unix_ms * 1000))
             show_decision(model, added);
         struct node *lost =
             added && added->kind == DECISION_DRONE_LOST ? model_node(model, added->address) : NULL;
         if (lost && !is_history && !lost->lost_index)
             lost->lost_index = added->index;
+    }
+}
+
+void model_end_probations(struct model *model, int64_t now_us)
+{
+    int64_t before_us = model->unix_ms * 1000;
+    const struct decisions *decisions = &model->decisions;
+    for (size_t i = 0; i < decisions->count; i++) {
+        const struct decision *decision = &decisions->items[i];
+        int64_t end_us = decision->time_us + DECISION_PROBATION_US;
+        if (end_us <= before_us || end_us > now_us)
+            continue;
+        if (!decisions_is_news(decisions, decision, before_us) &&
+            decisions_is_news(decisions, decision, now_us))
+            show_decision(model, decision);
     }
 }
 
@@ -115,7 +130,7 @@ void model_report_old_copies(struct model *model, struct node *drone, const stru
     int copies = 0;
     for (const struct decision *decision = decisions->items; decision < back; decision++) {
         /* While a drone is away, the only decisions about programs on it are those that give them up. */
-        if (decision->index <= drone->lost_index || !decision->name[0] ||
+        if (decision->index <= drone->lost_index || decision->address[0] ||
             strcmp(decision->drone, back->drone) != 0)
             continue;
         if (has_old_copy(decisions, &report->health, decision))

@@ -230,7 +230,7 @@ static int apply_line(struct recording_reader *reader, enum recording_type type,
         apply_reset(model);
         break;
     case RECORDING_CLOCK:
-        model->unix_ms = line->unix_ms;
+        model_set_time(model, model->now_ms, line->unix_ms);
         reader->unix_offset_ms = line->unix_ms - model->now_ms;
         break;
     case RECORDING_TYPES:

@@ -36,9 +36,15 @@ def state_of(task):
     return "failed" if task.get("detail") else "exited"
 
 
-def about(name, lines):
-    """The lines about the state of a program. Its old copies are no part of that state."""
-    return [line for line in lines if re.search(rf"(?<![\w-]){name}(?![\w-])", line) and "old cop" not in line]
+def about(name, lines, drones=()):
+    """The lines about the state of a program that is on `drones`. Its old copies are no part of that state."""
+    subjects = "|".join([name, *(f"every program on .*{drone}" for drone in drones)])
+    return [line for line in lines if re.search(rf"(?<![\w-])({subjects})(?![\w-])", line) and "old cop" not in line]
+
+
+def newest_by_name(tasks):
+    """A name stands for its newest task, such as the last run of a schedule."""
+    return {task.get("name") or task["id"]: task for task in sorted(tasks, key=lambda task: int(task["id"][5:]))}
 
 
 def agrees(line, program, tasks):
@@ -48,7 +54,7 @@ def agrees(line, program, tasks):
         parts = [task for task in tasks if task.get("service") == program["id"] and not task.get("finished_at_ms")]
     states = {state_of(task) for task in parts} or {"stopped"}
     if line is None:
-        return program["state"] != "service" and states <= {"running", "succeeded"}
+        return program["state"] != "service" and states <= {"running", "succeeded", "scheduled"}
     place = re.search(r"runs again (?:in part )?on (d\d+)", line)
     if place and place[1] not in [task.get("drone_name") for task in parts]:
         return False
@@ -63,9 +69,9 @@ def objections(lines, tasks):
     for task in tasks:
         if task.get("service"):
             found += [f"the id of an instance: {line}" for line in about(task["id"], lines) if "hive logs" not in line]
-            continue
-        name = task.get("name") or task["id"]
-        last = [None, *about(name, lines)][-1]
+    for name, task in newest_by_name(task for task in tasks if not task.get("service")).items():
+        parts = [part for part in tasks if task["id"] in (part["id"], part.get("service")) and part["state"] == "running"]
+        last = [None, *about(name, lines, [part.get("drone_name") for part in parts])][-1]
         if not last and task.get("finished_at_ms"):  # a line about many jobs names only some of them
             last = next((line for line in lines if line.endswith("and others") and claim_of(line) == task["state"]), None)
         if not agrees(last, task, tasks):
@@ -74,10 +80,18 @@ def objections(lines, tasks):
 
 
 def listed_tasks(state):
-    return json.loads(hive("tasks", "--json", environment=state.environment).stdout)["tasks"]
+    """The tasks of `hive tasks`. That list lacks the names of lost drones, so those come from the launcher."""
+    names = {node["address"]: node["name"] for node in state.ledger()["nodes"]}
+    tasks = json.loads(hive("tasks", "--json", environment=state.environment).stdout)["tasks"]
+    return [task | {"drone_name": names.get(task["drone"])} if task.get("unreachable") else task for task in tasks]
 
 
 def launcher_lines(state):
+    """Also checks that each event has the fields that its like always had in 1.7.0."""
+    for event in json.loads(state.run("events", "--json").stdout)["events"]:
+        assert {"number", "time_us", "text"} <= set(event), event
+        if event["event"].startswith("program-"):
+            assert {"index", "term", "task_number", "name", "node", "drone"} <= set(event), event
     return [line.split("  ", 1)[1] for line in state.order("events").splitlines()]
 
 

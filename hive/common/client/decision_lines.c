@@ -3,7 +3,7 @@
  * Three rules keep the lines few. A decision that continues a line replaces that line, so a service has one
  * line for its start and two for a move, however many instances it has. A line about a passing state, such as
  * waiting, is dropped when that state is over. And that a program runs is only news after a line that has
- * left this in doubt. */
+ * left this in doubt; in a crash loop, the attempt must also have lasted. */
 #include <string.h>
 
 #include "client/decisions.h"
@@ -56,17 +56,31 @@ static const struct decision *open_doubt(const struct decisions *decisions, cons
     return NULL;
 }
 
-bool decisions_is_news(const struct decisions *decisions, const struct decision *decision)
+/* Returns true if the probation of `run` is over, and nothing else has happened to the program during it. */
+static bool has_lasted(const struct decisions *decisions, const struct decision *run, int64_t now_us)
 {
-    if (decision->kind == DECISION_DRONE_AVAILABLE && decision->programs[0]) {
+    int64_t end_us = run->time_us + DECISION_PROBATION_US;
+    for (const struct decision *later = run + 1; later < decisions->items + decisions->count; later++) {
+        bool is_change = later->kind >= DECISION_DRONE_LOST && !is_recovery(later);
+        if (is_change && later->time_us <= end_us && decision_is_of_same_program(run, later))
+            return false;
+    }
+    return now_us >= end_us;
+}
+
+bool decisions_is_news(const struct decisions *decisions, const struct decision *decision, int64_t now_us)
+{
+    if (decision->kind == DECISION_DRONE_AVAILABLE && decision->task_count) {
         const struct decision *change = decisions_last_about_drone(decisions, decision, decision->drone);
         return change && is_removal(change);
     }
     if (is_removal(decision))
-        return decision->programs[0];
+        return decision->task_count > 0;
     if (!is_recovery(decision))
         return decision->kind >= DECISION_STARTED;
     const struct decision *doubt = open_doubt(decisions, decision);
+    if (doubt && has_ended_by_itself(doubt) && decisions_previous_in_line(decisions, doubt))
+        return has_lasted(decisions, decision, now_us);
     /* If a spare runs, the line follows when the old instance has stopped. */
     return doubt && !(doubt->kind == DECISION_REASSIGNED && decision->is_unsettled);
 }
@@ -82,17 +96,6 @@ bool decision_outdates(const struct decision *later, const struct decision *earl
     if (!is_recovery(earlier) || later->time_us - earlier->time_us > OF_SERVICE_US)
         return false;
     return has_ended_by_itself(later) || is_recovery(later) || later->kind == DECISION_SUCCEEDED;
-}
-
-const struct decision *decisions_quoted_end(const struct decisions *decisions,
-                                            const struct decision *decision)
-{
-    const struct decision *end = is_recovery(decision) ? open_doubt(decisions, decision) : NULL;
-    for (const struct decision *part = end; part; part = decisions_previous_in_line(decisions, part)) {
-        if (!has_ended_by_itself(part) || !decision_is_of_same_program(decision, part))
-            return NULL;
-    }
-    return end;
 }
 
 /* ---- which decisions share a line ---- */
@@ -115,7 +118,9 @@ const struct decision *decisions_last_about_drone(const struct decisions *decisi
 
 bool decision_is_of_same_program(const struct decision *one, const struct decision *other)
 {
-    return one->service ? one->service == other->service : one->task == other->task;
+    if (one->service || other->service)
+        return one->service == other->service;
+    return one->task == other->task || strcmp(one->name, other->name) == 0;
 }
 
 /* Returns true if two steps of moves of one program belong together. */
@@ -143,14 +148,15 @@ const struct decision *decisions_previous_in_line(const struct decisions *decisi
     for (const struct decision *earlier = decision; earlier > decisions->items && earlier != doubt;) {
         earlier--;
         int64_t pause_us = decision->time_us - earlier->time_us;
-        if (earlier->kind != decision->kind || strcmp(earlier->programs, decision->programs) != 0)
+        if (earlier->kind != decision->kind || (decision->task_count && !earlier->task_count))
             continue;
-        if (decision->programs[0])
-            return pause_us <= OF_DRONES_US ? earlier : NULL;
         if (is_end && !decision->service && !earlier->service && pause_us <= OF_JOBS_US)
             return earlier;
-        if (!decision_is_of_same_program(decision, earlier))
+        /* Scripts get an event for each failed run of a schedule, so the same name is not enough here. */
+        if (decision->service ? earlier->service != decision->service : earlier->task != decision->task)
             continue;
+        if (decision->task_count)
+            return pause_us <= OF_DRONES_US ? earlier : NULL;
         if (decision->former[0])
             return is_same_move(earlier, decision) ? earlier : NULL;
         return pause_us <= OF_SERVICE_US ? earlier : NULL;

@@ -4,9 +4,46 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/name_list.h"
+#include "client/decisions.h"
 #include "client/replication_events.h"
 #include "client/story.h"
+
+/* ---- lists of names ---- */
+
+#define NAME_LIST_MOST 4 /* a longer list is shortened */
+
+/* The first names of a line, sorted and each once. The last place only shows that there are more. */
+struct name_list {
+    const char *items[NAME_LIST_MOST + 1];
+    int count;
+};
+
+static void name_list_add(struct name_list *names, const char *name)
+{
+    int at = 0;
+    while (at < names->count && strverscmp(names->items[at], name) < 0)
+        at++;
+    if (at > NAME_LIST_MOST || (at < names->count && strcmp(names->items[at], name) == 0))
+        return;
+    if (names->count <= NAME_LIST_MOST)
+        names->count++;
+    for (int i = names->count - 1; i > at; i--)
+        names->items[i] = names->items[i - 1];
+    names->items[at] = name;
+}
+
+/* Appends "d1", "d1, d2 and d3" or, if `others` is "other drones", "d1, d2, d3 and other drones". */
+static void name_list_append(struct hive_buffer *text, const struct name_list *names, const char *others)
+{
+    bool has_more = names->count > NAME_LIST_MOST;
+    int count = has_more ? NAME_LIST_MOST : names->count;
+    for (int i = 0; i < count; i++) {
+        bool is_last = i == count - 1;
+        if (i > 0)
+            hive_buffer_append_text(text, is_last ? " and " : ", ");
+        hive_buffer_append_text(text, is_last && has_more ? others : names->items[i]);
+    }
+}
 
 /* ---- leaders and faults ---- */
 
@@ -145,10 +182,10 @@ static void describe_assignment(struct hive_buffer *text, const struct line *lin
 static void append_result(struct hive_buffer *text, const struct decision *end)
 {
     static const char *const causes[CAUSE_COUNT] = {
-        [CAUSE_TIMEOUT] = "its timeout has expired",
-        [CAUSE_CHECK] = "its health check has failed",
-        [CAUSE_MEMORY] = "it ran out of memory",
-        [CAUSE_INPUT] = "its input was cut off",
+        [CAUSE_TIMEOUT] = "timed out",
+        [CAUSE_CHECK] = "health check failed",
+        [CAUSE_MEMORY] = "out of memory",
+        [CAUSE_INPUT] = "input cut off",
     };
     if (end->cause)
         hive_buffer_format(text, ": %s", causes[end->cause]);
@@ -158,8 +195,8 @@ static void append_result(struct hive_buffer *text, const struct decision *end)
         hive_buffer_format(text, " with exit code %d", end->exit_code);
 }
 
-/* Describes a line of attempts that have ended in the same way. `subject` stands for their program. */
-static void describe_end(struct hive_buffer *text, const struct line *line, const char *subject)
+/* Describes a line of attempts that have ended in the same way. */
+static void describe_end(struct hive_buffer *text, const struct line *line)
 {
     static const struct {
         const char *once, *repeated, *of_jobs;
@@ -174,31 +211,15 @@ static void describe_end(struct hive_buffer *text, const struct line *line, cons
     if (line->other_jobs.count)
         hive_buffer_format(text, "several jobs %s, last %s", words[last->kind].of_jobs, line->name);
     else if (line->first != last)
-        hive_buffer_format(text, "%s %s", subject, words[last->kind].repeated);
+        hive_buffer_format(text, "%s %s", line->name, words[last->kind].repeated);
     else
-        hive_buffer_format(text, "%s %s", subject, words[last->kind].once);
+        hive_buffer_format(text, "%s %s", line->name, words[last->kind].once);
     if (last->kind != DECISION_STOPPED)
         hive_buffer_format(text, " on %s", last->drone);
     append_result(text, last);
     if (line->other_jobs.count) {
         hive_buffer_append_text(text, "; earlier ");
         name_list_append(text, &line->other_jobs, "others");
-    }
-}
-
-static void describe_recovery(struct hive_buffer *text, const struct decisions *decisions,
-                              const struct line *line)
-{
-    const struct decision *last = line->last, *end = decisions_quoted_end(decisions, last);
-    if (last->kind == DECISION_RUNNING) {
-        hive_buffer_format(text, "%s runs again %son ", line->name, last->is_unsettled ? "in part " : "");
-        append_drones(text, &line->drones);
-    } else {
-        hive_buffer_format(text, "%s runs with all its instances", line->name);
-    }
-    if (end) {
-        struct line ends = line_of(decisions, end);
-        describe_end(text, &ends, "; it");
     }
 }
 
@@ -226,20 +247,25 @@ void decisions_describe(const struct decisions *decisions, const struct decision
     case DECISION_DRONE_AVAILABLE:
     case DECISION_DRONE_LOST:
     case DECISION_DRONE_STOPPED:
-        hive_buffer_format(&sentence, "%s %s %s on ", decision->programs, decision->task ? "is" : "are",
-                           decision->kind == DECISION_DRONE_AVAILABLE ? "reachable again" : "unreachable");
+        hive_buffer_format(&sentence, "%s on ", decision->task ? line.name : "every program");
         append_drones(&sentence, &line.drones);
+        hive_buffer_format(&sentence, " is %s",
+                           decision->kind == DECISION_DRONE_AVAILABLE ? "reachable again" : "unreachable");
         break;
     case DECISION_WAITING:
         hive_buffer_format(&sentence, "%s%s waits to run again, and was last on %s",
                            decision->service ? "an instance of " : "", line.name, decision->drone);
         break;
     case DECISION_RUNNING:
+        hive_buffer_format(&sentence, "%s runs again %son ", line.name,
+                           decision->is_unsettled ? "in part " : "");
+        append_drones(&sentence, &line.drones);
+        break;
     case DECISION_SETTLED:
-        describe_recovery(&sentence, decisions, &line);
+        hive_buffer_format(&sentence, "%s runs with all its instances", line.name);
         break;
     default:
-        describe_end(&sentence, &line, line.name);
+        describe_end(&sentence, &line);
         break;
     }
     snprintf(text, bytes, "%s", sentence.data);

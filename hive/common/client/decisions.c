@@ -8,6 +8,7 @@
 /* A decision can be older than the machine's last boot, and then has a negative time on its clock. */
 #define TIME_MOST_US (INT64_C(1) << 53)
 
+/* Scripts expect a name and a drone in each decision whose kind begins with "program-". */
 const char *const decision_names[] = {
     [DECISION_UNKNOWN] = "",
     [DECISION_OTHER] = "other",
@@ -22,8 +23,8 @@ const char *const decision_names[] = {
     [DECISION_EXITED] = "program-exited",
     [DECISION_WAITING] = "program-waiting",
     [DECISION_RUNNING] = "program-running",
-    [DECISION_SETTLED] = "program-settled",
-    [DECISION_STOPPED] = "program-stopped",
+    [DECISION_SETTLED] = "service-settled",
+    [DECISION_STOPPED] = "task-stopped",
     [DECISION_LOST] = "program-lost",
     [DECISION_SUCCEEDED] = "program-succeeded",
     NULL,
@@ -53,7 +54,7 @@ const struct hive_json_field decision_fields[] = {
     {"cause",     HIVE_JSON_CHOICE, DECISION(cause),   .names = cause_names},
     {"unsettled", HIVE_JSON_FLAG,   DECISION(is_unsettled)},
     {"address",   HIVE_JSON_TEXT,   DECISION(address)},
-    {"program_names", HIVE_JSON_TEXT,   DECISION(programs)},
+    {"task_count", HIVE_JSON_INT,   DECISION(task_count)},
     {"text",      HIVE_JSON_TEXT,   DECISION(text)},
     {0},
 };

@@ -19,7 +19,7 @@ enum decision_kind {
     DECISION_DRONE_STOPPED,
     DECISION_DRONE_DRAINED, /* its drain begins */
 
-    /* These kinds are about the program `name` on `drone`. */
+    /* These kinds are about the program `name` on `drone`. SETTLED and STOPPED may have no drone. */
     DECISION_STARTED,    /* an instance of a new service runs for the first time */
     DECISION_REASSIGNED, /* the leader has chosen `drone` for a program that last ran on `former` */
     DECISION_MOVED,      /* that program runs on `drone`, and `former` has stopped it or is given up */
@@ -30,13 +30,13 @@ enum decision_kind {
     DECISION_SETTLED,    /* all instances of the service run, as after the stop of one that kept failing */
     DECISION_STOPPED,    /* a job, or the last instance of a service, has stopped on request */
     DECISION_LOST,       /* a job was lost, and gets no other attempt */
-    DECISION_SUCCEEDED,  /* a job has succeeded, but not at its first attempt */
+    DECISION_SUCCEEDED,  /* a job has succeeded after other news about it */
     DECISION_KINDS
 };
 extern const char *const decision_names[]; /* ends with NULL */
 
 #define DECISION_NAME_BYTES 128 /* longer labels are cut off */
-#define DECISION_TEXT_BYTES 64
+#define DECISION_TEXT_BYTES 64  /* the programs of 1.7.0 reject a list that has a longer text */
 
 struct decision {
     uint64_t index, term;
@@ -51,9 +51,10 @@ struct decision {
     bool is_partial;
     /* After this entry, the service has an instance that is not ready, or too few or too many instances. */
     bool is_unsettled;
-    /* Of a decision about a drone: its address, and the programs that become unreachable or reachable, as in
-     * "db and web". If that is a single program, `task` and `service` identify it. */
-    char address[HIVE_ADDRESS_BYTES], programs[DECISION_NAME_BYTES];
+    /* Of a decision about a drone: its address, and how many tasks become unreachable or reachable. If those
+     * belong to a single program, `task`, `service` and `name` identify it. */
+    char address[HIVE_ADDRESS_BYTES];
+    int task_count;
     /* How a failed program has ended. Both are 0 if it could not be started. */
     int exit_code, signal;
     enum failure_cause cause;
@@ -98,9 +99,13 @@ extern const struct hive_json_field decisions_answer_fields[];
 /* Returns true if the decision is a start, a step of a move, or a failure. */
 bool decision_has_line(const struct decision *decision);
 
-/* Returns true if people are told of this decision of the list. */
-bool decisions_is_news(const struct decisions *decisions, const struct decision *decision);
+/* After repeated failures, a new attempt is only news once it has lasted this long. */
+#define DECISION_PROBATION_US INT64_C(10000000)
 
+/* Returns true if this decision of the list is shown to people at the time `now_us`. */
+bool decisions_is_news(const struct decisions *decisions, const struct decision *decision, int64_t now_us);
+
+/* Jobs with the same name, such as the runs of a schedule, count as one program. */
 bool decision_is_of_same_program(const struct decision *one, const struct decision *other);
 
 /* Returns the last decision before `end` that changed the state of this drone, or NULL. */
@@ -110,11 +115,6 @@ const struct decision *decisions_last_about_drone(const struct decisions *decisi
 /* Returns true if the line of `earlier` describes a passing state, and the line of `later` ends that state.
  * The earlier line is then dropped. */
 bool decision_outdates(const struct decision *later, const struct decision *earlier);
-
-/* Returns the failure or exit that the line of `decision` repeats, as in "nap runs again on d2; it has failed
- * on d1", or NULL. People do not need the line of that failure any more, but scripts still get it. */
-const struct decision *decisions_quoted_end(const struct decisions *decisions,
-                                            const struct decision *decision);
 
 /* Returns the earlier decision of the list whose line `decision` takes over, or NULL if it begins a line. */
 const struct decision *decisions_previous_in_line(const struct decisions *decisions,

@@ -29,7 +29,7 @@ UNSEEN |= {("Mark", "only_compare"), ("Data", "used_at_ms")}  # only for an heir
 UNSEEN |= {("Released", "awaited_drone"), ("QueenHealth", "backup_index")}  # only after a restore
 UNSEEN |= {("DroneHealth", "hostname")}  # not on loopback
 UNSEEN |= {("Decision", name) for name in ("former", "partial", "exit_code", "signal")}  # see test_hivetop_moves.py
-UNSEEN |= {("Decision", "cause"), ("Decision", "program_names")}  # see test_hivetop_endings.py
+UNSEEN |= {("Decision", "cause"), ("Decision", "task_count")}  # see test_hivetop_endings.py
 UNSEEN |= {("Allowed", "unreached")}  # it depends on the time of a probe
 
 # Headers of HTTP itself, and those that only Hive's own programs need. The others are described.

@@ -39,3 +39,24 @@ def test_scripts_still_find_a_failure_after_the_service_runs_again(state, tmp_pa
         recording = tmp_path / writer
         await_(lambda: recording.unlink(missing_ok=True) or shows_failure(writer, "--record", recording), "hivetop has the failure")  # noqa: B023
         assert all(shows_failure(reader, "--replay", recording) for reader in builds)
+
+
+@pytest.mark.parametrize("version", ["1.7.0", "current"])
+def test_each_event_about_a_program_has_a_drone_after_stops_without_one(state, version):
+    programs = os.path.join(V1_7.build() if version == "1.7.0" else BUILD, "bin")
+
+    def output(name, *arguments):
+        result = state.run(*arguments, program=os.path.join(programs, name))
+        assert result.returncode == 0, result
+        return result.stdout
+
+    state.cluster(1, 1, "--hive", os.path.join(programs, "hive"), "--drone-args", "--allow exec")
+    output("hive", "run", "--name", "loop", "--replicas", "1", "--", "false")
+    await_(lambda: any(task.get("restart_at_ms") for task in listed_tasks(state)), "the service is between two attempts")
+    output("hive", "drain", "--force", "d1")
+    output("hive", "run", "--name", "unplaced", "--", "true")
+    output("hive", "stop", "loop")
+    output("hive", "stop", "unplaced")
+    decisions = call(state.node("q1")["address"], "GET", "/decisions", token=None).json()["decisions"]
+    for events in (decisions, json.loads(output("launcher", "events", "--json"))["events"]):
+        assert {each["drone"] for each in events if each["event"].startswith(("program-", "drone-"))} == {"d1"}

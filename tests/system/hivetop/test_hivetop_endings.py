@@ -4,10 +4,11 @@ agree with `hive tasks`. test_hivetop_moves.py applies the same judge after rand
 import os
 import re
 import signal
+import time
 
 import pytest
 from cluster import await_, hive
-from last_lines import about, await_agreement, state_of
+from last_lines import about, await_agreement, hivetop_lines, launcher_lines, listed_tasks, newest_by_name, state_of
 from programs import IMPATIENT
 from stoppable import stoppable
 
@@ -32,7 +33,7 @@ class User:
         """Waits until the newest task of each name has the wanted state, judges the lines, and returns them."""
 
         def is_settled(tasks):
-            newest = {task.get("name"): task for task in sorted(tasks, key=lambda task: int(task["id"][5:]))}
+            newest = newest_by_name(tasks)
             return all(state_of(newest[name]) == word and newest[name]["attempt"] >= attempt for name, word in wanted.items())
 
         return await_agreement(self.state, is_settled)
@@ -48,9 +49,8 @@ def test_a_program_whose_process_or_supervisor_is_killed_runs_again(state, tmp_p
         os.kill(int(row.split()[column]), signal.SIGKILL)
         return about("nap", user.settle(attempt + 1, nap="running"))
 
-    assert re.fullmatch(r"nap runs again on d\d; it has failed on d\d with signal 9", kill(1, column=0)[-1])
-    assert len(kill(2, column=0)) == 2
-    kill(3, column=1)
+    assert re.fullmatch(r"nap has failed on d\d with signal 9\nnap runs again on d\d", "\n".join(kill(1, column=0)[1:]))
+    kill(2, column=1)
     user.hive("scale", "nap", "0")
     user.settle(nap="stopped")
     user.hive("scale", "nap", "1")
@@ -69,6 +69,42 @@ def test_a_crash_loop_keeps_one_line_until_an_update_ends_it(state, program, wor
     user.settle(nap="running")
 
 
+def test_a_new_attempt_does_not_change_the_line_of_a_crash_loop(state, tmp_path):
+    user = User(state)
+    user.hive(*SERVICE, "1", "--", "sh", "-c", f"cd {tmp_path}; mkdir 1 || mkdir 2 || exec sleep 600; sleep 0.5; exit 1")
+    (task,) = await_(lambda: [task for task in listed_tasks(state) if (task["state"], task["attempt"]) == ("running", 3)],
+                     "the third attempt runs")  # fmt: skip
+    loop = "nap has failed several times, last on d1 with exit code 1"
+    for read_lines in (launcher_lines, hivetop_lines):
+        lines = [line for line in about("nap", read_lines(state)) if "has started" not in line]
+        may_have_lasted = time.time() - task["started_at_ms"] / 1000 > 9
+        assert lines == [loop] or (may_have_lasted and lines[0] == loop)
+
+
+@pytest.mark.parametrize("is_scheduled", [False, True])
+def test_a_later_run_ends_the_bad_news_about_a_job(state, tmp_path, is_scheduled):
+    user = User(state)
+    schedule = ["--schedule", f"0 3 1 {(time.gmtime().tm_mon + 5) % 12 + 1} *"] if is_scheduled else []
+    run = ("run", "--name", "backup", *schedule, "--", "sh", "-c", f"! mkdir {tmp_path}/tried")
+    if is_scheduled:
+        user.hive(*run)
+        run = ("restart", "backup")
+    for word, count in [("failed", 1), ("succeeded", 2), ("succeeded", 2)]:
+        user.hive(*run)
+        assert len(about("backup", user.settle(backup=word))) == count
+
+
+def test_a_job_that_was_unreachable_ends_with_its_success(state, tmp_path):
+    user = User(state, loses_drones=True)
+    user.hive("run", "--name", "one", *PATIENT, "--", "sh", "-c", f"until test -e {tmp_path}/end; do sleep 0.1; done")
+    user.settle(one="running")
+    for verb, word in [("pause", "unreachable"), ("resume", "running")]:
+        state.order(verb, "d1")
+        user.settle(one=word)
+    (tmp_path / "end").touch()
+    user.settle(one="succeeded")
+
+
 def test_a_service_runs_after_its_failed_update_is_undone(state):
     user = User(state)
     user.hive(*SERVICE, "1", "--order", "start-first", "--wait", *SLEEP)
@@ -80,9 +116,9 @@ def test_each_end_of_a_job_is_named(state, tmp_path):
     user = User(state)
     passes_once = ("--check", f"mkdir {tmp_path}/checked", "--check-retries", "1", "--check-interval", "100ms")
     for name, arguments, words in [
-        ("late", ("--timeout", "200ms", *SLEEP), "on d1: its timeout has expired"),
-        ("sick", (*passes_once, *SLEEP), "on d1: its health check has failed"),
-        ("unready", ("--check", "false", "--start-timeout", "1s", *SLEEP), "on d1: its health check has failed"),
+        ("late", ("--timeout", "200ms", *SLEEP), "on d1: timed out"),
+        ("sick", (*passes_once, *SLEEP), "on d1: health check failed"),
+        ("unready", ("--check", "false", "--start-timeout", "1s", *SLEEP), "on d1: health check failed"),
         ("ended", ("--", "sh", "-c", "kill $$"), "on d1 with signal 15"),
         ("wrong", ("--", "sh", "-c", "exit 3"), "on d1 with exit code 3"),
         ("absent", ("--", "/no/such/program"), "on d1"),

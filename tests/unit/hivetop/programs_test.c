@@ -45,16 +45,21 @@ TEST(a_decision_that_continues_a_line_replaces_it)
     assert_shows(scene, "nap has started on d1 and d2");
 }
 
-TEST(a_crash_loop_has_one_line_on_the_main_screen)
+TEST(a_crash_loop_keeps_the_same_line_until_an_attempt_lasts)
 {
+    struct model *model = &scene->model;
+    decide(model, 9, DECISION_FAILED, "d1", "");
+    decide(model, 10, DECISION_RUNNING, "d2", "");
+    assert_shows(scene, "nap runs again on d2");
     for (uint64_t index = 11; index < 20; index += 2) {
-        decide(&scene->model, index, DECISION_FAILED, "d1", "");
-        assert_int_equal(count_events(&scene->model, "nap"), 1);
-        assert_shows(scene, "nap has failed");
-        decide(&scene->model, index + 1, DECISION_RUNNING, "d2", "");
-        assert_shows(scene, "nap runs again on d2; it has failed");
-        assert_null(strstr(screen_text(scene, 80, 24, false), "nap has failed"));
+        decide(model, index, DECISION_FAILED, "d1", "");
+        decide(model, index + 1, DECISION_RUNNING, "d3", "");
+        model_set_time(model, model->now_ms + 9000, model->unix_ms + 9000);
+        assert_int_equal(count_events(model, "nap"), 1);
+        assert_int_equal(count_events(model, "nap has failed several times"), 1);
     }
+    model_set_time(model, model->now_ms + 2000, model->unix_ms + 2000);
+    assert_string_equal(model->events.items[model->events.count - 1].text, "nap runs again on d3");
 }
 
 TEST(the_decisions_of_another_cluster_at_the_same_addresses_begin_anew)

@@ -18,7 +18,7 @@ static struct fsm_result decide(struct fsm_command command)
     command.time_ms = now_ms += 1000;
     struct fsm_result result = apply(command);
     assert_int_equal(result.status, FSM_OK);
-    if (decision_of_command(fsm, &command, &result, &decision)) {
+    if (decision_of_command(fsm, &command, &result, &decisions, &decision)) {
         decision.term = 2;
         decisions_add(&decisions, &decision);
     }
@@ -124,9 +124,8 @@ static void happen(enum hive_event_kind kind, const char *node, const char *peer
 
 static bool replaces(const struct decision *later, const struct decision *earlier)
 {
-    return decisions_is_news(&decisions, later) &&
-           (decisions_previous_in_line(&decisions, later) == earlier || decision_outdates(later, earlier) ||
-            decisions_quoted_end(&decisions, later) == earlier);
+    return decisions_is_news(&decisions, later, now_ms * 1000) &&
+           (decisions_previous_in_line(&decisions, later) == earlier || decision_outdates(later, earlier));
 }
 
 /* Returns the lines after the decision with the index `after`, each with its line end. */
@@ -135,7 +134,7 @@ static const char *lines_after(uint64_t after)
     static char lines[2048];
     lines[0] = '\0';
     for (const struct decision *one = decisions.items; one < decisions.items + decisions.count; one++) {
-        bool is_last = decisions_is_news(&decisions, one) && one->index > after;
+        bool is_last = decisions_is_news(&decisions, one, now_ms * 1000) && one->index > after;
         for (const struct decision *later = one + 1; later < decisions.items + decisions.count; later++)
             is_last &= !is_last || !replaces(later, one);
         if (!is_last)
@@ -285,7 +284,7 @@ TEST(jobs_that_succeed_leave_nothing_and_those_that_fail_share_a_line)
         report(run_on(create(i % 2 ? "odd" : "even", 0), "d2"), "d2", FSM_TASK_FAILED);
     assert_in_range(decisions.count, DECISIONS_KEPT * 3 / 4, DECISIONS_KEPT);
     assert_string_equal(lines_after(0),
-                        "several jobs have failed, last odd on d2 with exit code 3; earlier even and odd\n");
+                        "several jobs have failed, last odd on d2 with exit code 3; earlier even\n");
 }
 
 TEST(a_service_runs_in_part_until_its_last_instance_runs_again)
@@ -296,10 +295,21 @@ TEST(a_service_runs_in_part_until_its_last_instance_runs_again)
     report(second, "d2", FSM_TASK_FAILED);
     run_on(first, "d1");
     assert_string_equal(lines_after(since),
-                        "nap runs again in part on d1; it has failed on d2 with exit code 3\n");
+                        "nap has failed on d2 with exit code 3\nnap runs again in part on d1\n");
     run_on(second, "d3");
     assert_string_equal(lines_after(since),
-                        "nap runs again on d1 and d3; it has failed on d2 with exit code 3\n");
+                        "nap has failed on d2 with exit code 3\nnap runs again on d1 and d3\n");
+}
+
+TEST(each_failed_run_of_a_job_keeps_its_line_and_only_the_next_success_gets_one)
+{
+    for (int run = 0; run < 5; run++) {
+        now_ms += 60000;
+        report(run_on(create("job", 0), "d1"), "d1", run < 2 ? FSM_TASK_FAILED : FSM_TASK_SUCCEEDED);
+    }
+    assert_string_equal(lines_after(0), "job has failed on d1 with exit code 3\n"
+                                        "job has failed on d1 with exit code 3\n"
+                                        "job has succeeded on d1\n");
 }
 
 TEST(a_job_that_a_drone_has_not_taken_succeeds_without_a_line)
@@ -314,9 +324,9 @@ TEST(a_job_that_a_drone_has_not_taken_succeeds_without_a_line)
 TEST(a_failure_names_the_cause_for_which_hive_has_ended_the_program)
 {
     static const char *const cases[][2] = {
-        {"out of memory: it has reached its limit", "job has failed on d1: it ran out of memory\n"},
+        {"out of memory: it has reached its limit", "job has failed on d1: out of memory\n"},
         {"stopped because no 'hive run --pipe' has sent the rest of its input",
-         "job has failed on d1: its input was cut off\n"},
+         "job has failed on d1: input cut off\n"},
         {"ended by SIGKILL", "job has failed on d1 with signal 9\n"},
     };
     for (size_t i = 0; i < COUNT(cases); i++) {
@@ -339,7 +349,7 @@ TEST(a_refused_command_is_no_decision)
     struct decision decision;
     const struct fsm_command command = {.type = FSM_DRONE_REMOVE, .drone = address_of("d9")};
     struct fsm_result result = apply(command);
-    assert_false(decision_of_command(fsm, &command, &result, &decision));
+    assert_false(decision_of_command(fsm, &command, &result, &decisions, &decision));
 }
 
 TEST(the_text_of_a_command_has_no_part_of_the_program)
