@@ -89,7 +89,7 @@ static void add_row(struct list *list, uint64_t index, uint64_t term, enum style
     if (term)
         cells_put(list->cells, column, row.row, TERM_COLUMNS - 1, view_term_style(term), number);
     column += TERM_COLUMNS;
-    enum style text_style = is_decision && decision_has_line(decision) ? STYLE_HEADING : STYLE_NORMAL;
+    enum style text_style = is_decision && decision_is_milestone(decision) ? STYLE_HEADING : STYLE_NORMAL;
     int width = is_decision ? MAX(TEXT_COLUMNS, cells_width(text) + 1) : TEXT_COLUMNS;
     cells_put(list->cells, column, row.row, MIN(width - 1, row.columns - column),
               text ? text_style : STYLE_DIM, text ? text : "not known");

@@ -127,7 +127,7 @@ static bool has_newer_move(const struct view *view)
     if (write->count)
         last_us = write->steps[write->count - 1].time_us;
     for (size_t i = decisions->count; i-- > 0 && decisions->items[i].time_us > last_us;) {
-        if (decision_has_line(&decisions->items[i]) && decisions->items[i].kind != DECISION_FAILED)
+        if (decision_is_milestone(&decisions->items[i]) && decisions->items[i].kind != DECISION_FAILED)
             return true;
     }
     return false;

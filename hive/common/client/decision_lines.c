@@ -33,7 +33,7 @@ static bool is_removal(const struct decision *decision)
 
 /* ---- which decisions have a line ---- */
 
-bool decision_has_line(const struct decision *decision)
+bool decision_is_milestone(const struct decision *decision)
 {
     return decision->kind >= DECISION_STARTED && decision->kind <= DECISION_FAILED;
 }

@@ -97,7 +97,7 @@ extern const struct hive_json_field decisions_answer_fields[];
 /* ---- decision_lines.c: which lines hivetop and 'launcher events' show ---- */
 
 /* Returns true if the decision is a start, a step of a move, or a failure. */
-bool decision_has_line(const struct decision *decision);
+bool decision_is_milestone(const struct decision *decision);
 
 /* After repeated failures, a new attempt is only news once it has lasted this long. */
 #define DECISION_PROBATION_US INT64_C(10000000)
