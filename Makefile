@@ -144,7 +144,7 @@ GOLD = $(call once,GOLD,command -v ld.gold >/dev/null && echo -fuse-ld=gold)
 # Only code whose speed matters gets -O2: the paths of reads and writes, the scheduler, what generates or relays
 # traffic, and what hivetop does for each frame. The rest of the programs gets -Og, which compiles much faster.
 HOT_SOURCES := $(patsubst %,hive/%/%,faults io queen raft replica scheduler state store) \
-               $(patsubst %,hive/common/%/%,base client diagram history httpd relay security) \
+               $(patsubst %,hive/common/%/%,backup base client diagram history http httpd relay reports security story) \
                $(patsubst %,hive/api/%.c,answer entries forward health kv kv_prefix leases routes txn watch watch_feed) \
                $(patsubst %,hivetop/%/%,model recording source terminal views) hivetop/ui/keys.c \
                launcher/load/% launcher/relay/% launcher/check/traffic.c

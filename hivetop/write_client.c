@@ -5,8 +5,8 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "client/replication_events.h"
 #include "hive/clock.h"
+#include "reports/replication_events.h"
 
 #define TIMEOUT_MS 10000 /* well above the queens' own limit for a write */
 

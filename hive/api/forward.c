@@ -15,7 +15,6 @@
 #include "api/answer.h"
 #include "api/node.h"
 #include "base/handle.h"
-#include "client/http_withdraw.h"
 #include "faults/faults.h"
 #include "hive/clock.h"
 #include "hive/http_client.h"
@@ -23,6 +22,7 @@
 #include "hive/server.h"
 #include "hive/signature.h"
 #include "hive/tls.h"
+#include "http/http_withdraw.h"
 
 /* The leader answers in time, even if it is "unknown". */
 #define SPARE_MS 1000

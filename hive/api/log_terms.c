@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "client/health.h"
+#include "reports/health.h"
 
 /* Returns the index of the first log entry from `low` on that has the same term as `entry`. The bisection
  * works because the terms of a log never decrease. */

@@ -1,4 +1,4 @@
-/* The field log.terms of /healthz: see client/health.h. */
+/* The field log.terms of /healthz: see reports/health.h. */
 #ifndef API_LOG_TERMS_H
 #define API_LOG_TERMS_H
 

@@ -5,8 +5,8 @@
 #define API_OPENAPI_H
 
 #include "api/node.h"
-#include "client/task.h"
 #include "hive/json.h"
+#include "reports/task.h"
 
 /* It is built once, and never freed. Thread-safe. */
 const char *openapi_document(void);

@@ -3,13 +3,13 @@
 #include "api/openapi.h"
 #include "api/raft_json.h"
 #include "api/routes.h"
-#include "client/decisions.h"
-#include "client/replication_events.h"
-#include "client/transfer.h"
 #include "hive/api.h"
 #include "hive/events.h"
 #include "queen/members_json.h"
 #include "queen/trace.h"
+#include "reports/replication_events.h"
+#include "reports/transfer.h"
+#include "story/decisions.h"
 
 static const char *const encodings[] = {"base64", NULL};
 static const char *const statuses[] = {"READY", "NOT_READY", NULL};

@@ -6,7 +6,6 @@
 #include "api/answer.h"
 #include "api/routes.h"
 #include "base/json.h"
-#include "client/replication_events.h"
 #include "hive/api.h"
 #include "hive/clock.h"
 #include "hive/events.h"
@@ -15,6 +14,7 @@
 #include "queen/queen.h"
 #include "queen/trace.h"
 #include "raft/configuration.h"
+#include "reports/replication_events.h"
 #include "scheduler/command_texts.h"
 #include "scheduler/controller.h"
 

@@ -14,8 +14,8 @@
 #ifndef DRONE_COPIES_H
 #define DRONE_COPIES_H
 
-#include "client/data_copy.h"
 #include "drone/data.h"
+#include "reports/data_copy.h"
 
 struct copies;
 

@@ -10,8 +10,8 @@
 #ifndef DRONE_DATA_H
 #define DRONE_DATA_H
 
-#include "client/drone_features.h"
 #include "hive/error.h"
+#include "reports/drone_features.h"
 
 #define DATA_STORE_INCOMING ".incoming-"
 /* A NAME/files with this mode gets the mode of a new directory as soon as its user is known. */

@@ -20,13 +20,13 @@
 
 #include "base/cpu_time.h"
 #include "base/kernel.h"
-#include "client/drone_features.h"
 #include "drone/leftovers.h"
 #include "drone/measure.h"
 #include "hive/clock.h"
 #include "hive/file.h"
 #include "hive/log.h"
 #include "hive/memory.h"
+#include "reports/drone_features.h"
 #include "supervisor/engine.h"
 #include "supervisor/supervisor.h"
 

@@ -7,7 +7,6 @@
 #include <sys/resource.h>
 
 #include "base/json.h"
-#include "client/drone_features.h"
 #include "drone/shared_port.h"
 #include "hive/file.h"
 #include "hive/json.h"
@@ -15,6 +14,7 @@
 #include "hive/mailbox.h"
 #include "hive/memory.h"
 #include "relay/relay.h"
+#include "reports/drone_features.h"
 #include "supervisor/task_directory.h"
 
 #define TABLE_FILE "published"

@@ -21,7 +21,6 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
-#include "client/drone_features.h"
 #include "hive/buffer.h"
 #include "hive/clock.h"
 #include "hive/error.h"
@@ -29,6 +28,7 @@
 #include "hive/limits.h"
 #include "hive/log.h"
 #include "hive/memory.h"
+#include "reports/drone_features.h"
 #include "state/state_machine.h"
 
 /* Requests for one task that wait at once. A queen that repeats a request has given up the previous one,

@@ -4,10 +4,10 @@
 #ifndef DRONE_TRANSFERS_H
 #define DRONE_TRANSFERS_H
 
-#include "client/data_copy.h"
-#include "client/transfer.h"
 #include "drone/data.h"
 #include "drone/task_runner.h"
+#include "reports/data_copy.h"
+#include "reports/transfer.h"
 
 struct transfers;
 /* One transfer. A pointer to it is valid until the next call of transfers_begin. */

@@ -12,8 +12,6 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "client/names.h"
-#include "client/signing.h"
 #include "faults/faults.h"
 #include "hive/address.h"
 #include "hive/buffer.h"
@@ -25,6 +23,8 @@
 #include "hive/memory.h"
 #include "hive/signature.h"
 #include "hive/tls.h"
+#include "http/names.h"
+#include "http/signing.h"
 
 /* Timeout for the connection and the answer to the request. A machine that is down does not answer at all.
  * With TLS, this takes four round trips, so it grows with `timeout_ms`. */

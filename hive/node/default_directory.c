@@ -11,11 +11,11 @@
 #include <unistd.h>
 
 #include "base/file.h"
-#include "client/drone_features.h"
 #include "hive/certificate.h"
 #include "hive/file.h"
 #include "hive/log.h"
 #include "hive/memory.h"
+#include "reports/drone_features.h"
 #include "security/authority.h"
 #include "store/directory.h"
 

@@ -3,8 +3,8 @@
 #include "node/name_keeper.h"
 
 #include "base/handle.h"
-#include "client/names.h"
 #include "hive/memory.h"
+#include "http/names.h"
 #include "queen/queen.h"
 #include "state/tasks.h"
 

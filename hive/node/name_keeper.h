@@ -1,4 +1,4 @@
-/* Keeps the host names of all members and drones resolved in the cache of client/names.h. It runs on the
+/* Keeps the host names of all members and drones resolved in the cache of http/names.h. It runs on the
  * thread of the loop. */
 #ifndef NODE_NAME_KEEPER_H
 #define NODE_NAME_KEEPER_H

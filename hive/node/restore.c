@@ -6,9 +6,9 @@
 #include <inttypes.h>
 #include <unistd.h>
 
+#include "backup/backup_folder.h"
+#include "backup/checksums.h"
 #include "base/file.h"
-#include "client/backup_folder.h"
-#include "client/checksums.h"
 #include "hive/file.h"
 #include "hive/log.h"
 #include "hive/memory.h"

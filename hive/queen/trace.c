@@ -7,10 +7,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/replication_events.h"
 #include "hive/clock.h"
 #include "hive/memory.h"
 #include "raft/configuration.h"
+#include "reports/replication_events.h"
 
 const char *const trace_step_names[TRACE_STEPS] = {"received",  "appended",  "sent",    "synced",
                                                    "confirmed", "committed", "applied", "answered"};

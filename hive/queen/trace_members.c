@@ -3,9 +3,9 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/replication_events.h"
 #include "queen/trace.h"
 #include "raft/configuration.h"
+#include "reports/replication_events.h"
 
 static size_t place_of(const struct trace *trace, raft_id id)
 {

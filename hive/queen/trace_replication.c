@@ -4,10 +4,10 @@
  * elections, and whenever the peer lacks the followed entry. */
 #include <string.h>
 
-#include "client/load.h"
-#include "client/replication_events.h"
 #include "queen/trace.h"
 #include "raft/configuration.h"
+#include "reports/load.h"
+#include "reports/replication_events.h"
 #include "state/command.h"
 
 #define FOLLOWED_BYTES 128 /* larger commands are not searched for the key */

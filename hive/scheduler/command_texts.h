@@ -3,8 +3,8 @@
 #ifndef SCHEDULER_COMMAND_TEXTS_H
 #define SCHEDULER_COMMAND_TEXTS_H
 
-#include "client/decisions.h"
 #include "state/tasks.h"
+#include "story/decisions.h"
 
 /* Writes the text of the command, with the names that the state has now. Returns false and writes nothing for
  * other commands, such as those about keys, data or projects. */

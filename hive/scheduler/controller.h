@@ -9,10 +9,10 @@
 
 #include <uv.h>
 
-#include "client/decisions.h"
 #include "queen/queen.h"
 #include "scheduler/progress.h"
 #include "scheduler/shortfall.h"
+#include "story/decisions.h"
 
 struct controller;
 struct hive_usage;

@@ -1,4 +1,4 @@
-/* Finds the decision (client/decisions.h) in a command that was just applied. Every queen does this, from the
+/* Finds the decision (story/decisions.h) in a command that was just applied. Every queen does this, from the
  * replicated state and its earlier decisions, so the decisions outlast the leader that made them.
  *
  * Only what lasts is kept: drones, services, and what goes wrong with jobs. A job that succeeds leaves
@@ -7,8 +7,8 @@
 #ifndef SCHEDULER_DECISION_LOG_H
 #define SCHEDULER_DECISION_LOG_H
 
-#include "client/decisions.h"
 #include "state/tasks.h"
+#include "story/decisions.h"
 
 /* Fills in `decision` except for its term, and returns true, if the command is worth keeping. `fsm` is the
  * state after the command. The time is on the clock of the replicated state. */

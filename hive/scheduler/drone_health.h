@@ -11,8 +11,8 @@
 #include <stdint.h>
 
 #include "base/usage.h"
-#include "client/data_copy.h"
-#include "client/drone_features.h"
+#include "reports/data_copy.h"
+#include "reports/drone_features.h"
 #include "state/services.h"
 
 /* What a program needs of its drone, and what a drone offers. */

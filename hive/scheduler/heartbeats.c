@@ -2,11 +2,11 @@
  * table of published ports. */
 #include <inttypes.h>
 
-#include "client/health.h"
 #include "hive/api.h"
 #include "hive/clock.h"
 #include "hive/log.h"
 #include "hive/memory.h"
+#include "reports/health.h"
 #include "scheduler/control.h"
 
 /* The most warnings of one drone that are kept and shown in each answer to /healthz. Real drones have

@@ -1,9 +1,9 @@
 /* Reads the fields of a specification that decide where and in which order programs run. */
 #include "scheduler/policy.h"
 
-#include "client/drone_features.h"
 #include "description/exec_spec.h"
 #include "description/fields.h"
+#include "reports/drone_features.h"
 
 /* The protocol that the drones of each release report, and the state format that its queens report. */
 static const struct {

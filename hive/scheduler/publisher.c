@@ -6,12 +6,12 @@
 #include <inttypes.h>
 
 #include "base/json.h"
-#include "client/drone_features.h"
 #include "description/exec_spec.h"
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "hive/signature.h"
 #include "relay/relay.h"
+#include "reports/drone_features.h"
 #include "scheduler/policy.h"
 
 /* The longest time that a stop waits for open connections, since some connections never end. */

@@ -6,7 +6,7 @@
 #include <assert.h>
 
 #include "base/array.h"
-#include "client/task.h"
+#include "reports/task.h"
 
 /* Clients of 1.0.0 find a failed update by polling its instances, so they must be able to see it. */
 #define FAILURE_SHOWN_MS 1200

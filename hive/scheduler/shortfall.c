@@ -4,8 +4,8 @@
 #include <sys/param.h>
 
 #include "base/cron.h"
-#include "client/task.h"
 #include "hive/clock.h"
+#include "reports/task.h"
 #include "scheduler/control.h"
 
 #define LONG_START_MS 10000 /* after a failed start of this length, two more would take too long */

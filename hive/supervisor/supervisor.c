@@ -26,10 +26,10 @@
 
 #include "base/file.h"
 #include "base/kernel.h"
-#include "client/drone_features.h"
 #include "hive/clock.h"
 #include "hive/file.h"
 #include "hive/memory.h"
+#include "reports/drone_features.h"
 #include "supervisor/cgroup.h"
 #include "supervisor/check.h"
 #include "supervisor/commands.h"

@@ -6,7 +6,7 @@
 
 #include <cjson/cJSON.h>
 
-#include "client/drone_features.h"
+#include "reports/drone_features.h"
 #include "supervisor/task_directory.h"
 
 #define TASK_DATA_NAME_BYTES 96

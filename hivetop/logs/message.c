@@ -7,10 +7,10 @@
 #include <string.h>
 #include <wchar.h>
 
-#include "client/log_reader.h"
 #include "hive/buffer.h"
 #include "hive/log.h"
 #include "hive/memory.h"
+#include "reports/log_reader.h"
 
 /* Returns true if the line begins like "task-12: ...", which is how drones print the output of tasks. */
 static bool is_output(const char *data, size_t bytes)

@@ -6,8 +6,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "client/log_names.h"
 #include "logs/ink.h"
+#include "reports/log_names.h"
 
 struct message {
     /* The file that the line is from. Not owned. */

@@ -6,10 +6,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "client/log_reader.h"
 #include "hive/buffer.h"
 #include "hive/limits.h"
 #include "logs/message.h"
+#include "reports/log_reader.h"
 
 #define MESSAGE_FILE_CHUNK_BYTES (256 * 1024)
 #define MESSAGE_FILE_LINE_BYTES  (2 * 1024 * 1024) /* a longer line continues in the next message */

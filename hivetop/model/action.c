@@ -3,12 +3,12 @@
 
 #include <assert.h>
 
-#include "client/load.h"
 #include "hive/api.h"
 #include "hive/buffer.h"
 #include "hive/cluster_file.h"
 #include "hive/error.h"
 #include "hive/process.h"
+#include "reports/load.h"
 
 const char *const action_names[] = {"none",      "kill",       "pause",        "resume",     "restart",
                                     "stop",      "cut",        "heal",         "transfer",   "add-queen",

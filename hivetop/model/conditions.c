@@ -5,9 +5,9 @@
 #include <sys/wait.h>
 
 #include "base/reason.h"
-#include "client/story.h"
 #include "model/format.h"
 #include "model/model_private.h"
+#include "story/story.h"
 
 /* A longer time between two answers is a gap; a shorter one takes no room on the screen. */
 #define UNOBSERVED_MS 2000

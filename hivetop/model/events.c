@@ -8,9 +8,9 @@
 #include <string.h>
 
 #include "base/reason.h"
-#include "client/replication_events.h"
-#include "client/story.h"
 #include "hive/memory.h"
+#include "reports/replication_events.h"
+#include "story/story.h"
 
 void events_finish(struct events *events)
 {

@@ -6,9 +6,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "client/recording_lines.h"
 #include "hive/events.h"
 #include "hive/limits.h"
+#include "story/recording_lines.h"
 
 #define EVENT_CAPACITY   512 /* enough for all transitions that 16 queens report */
 #define EVENT_TEXT_BYTES 256

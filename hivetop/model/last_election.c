@@ -5,8 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/replication_events.h"
-#include "client/story.h"
+#include "reports/replication_events.h"
+#include "story/story.h"
 
 #define NAME_COLUMNS 9
 #define STEPS        40

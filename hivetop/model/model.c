@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "base/drone_label.h"
-#include "client/checks.h"
 #include "hive/api.h"
 #include "hive/cluster_file.h"
 #include "hive/encoding.h"
@@ -17,6 +16,7 @@
 #include "model/events.h"
 #include "model/model_private.h"
 #include "model/timeline.h"
+#include "reports/checks.h"
 
 #define RATE_SAMPLE_MS 200  /* between two samples, at least */
 #define RATE_WINDOW_MS 3000 /* older samples are dropped */

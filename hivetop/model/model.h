@@ -8,9 +8,6 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "client/checks.h"
-#include "client/health.h"
-#include "client/load.h"
 #include "hive/api.h"
 #include "hive/cluster_file.h"
 #include "hive/events.h"
@@ -19,6 +16,9 @@
 #include "model/pace.h"
 #include "model/timeline.h"
 #include "model/usage.h"
+#include "reports/checks.h"
+#include "reports/health.h"
+#include "reports/load.h"
 #include "systems/system.h"
 
 /* Failed polls in a row until a node counts as silent: a single one may be a hiccup. */

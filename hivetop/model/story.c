@@ -3,10 +3,10 @@
 #include <string.h>
 
 #include "base/reason.h"
-#include "client/replication_events.h"
-#include "client/story.h"
 #include "model/format.h"
 #include "model/model_private.h"
+#include "reports/replication_events.h"
+#include "story/story.h"
 
 #define WRITES_KEPT  4
 #define ENTRIES_KEPT 32 /* more writes than the picture of the logs has room for */

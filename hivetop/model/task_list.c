@@ -12,13 +12,13 @@
 #include <string.h>
 
 #include "base/array.h"
-#include "client/task.h"
 #include "hive/encoding.h"
 #include "hive/error.h"
 #include "hive/json.h"
 #include "hive/limits.h"
 #include "hive/memory.h"
 #include "hive/terminal.h"
+#include "reports/task.h"
 
 #define ID_PREFIX "task-"
 #define DIGITS    19 /* that always fit into 64 bits */

@@ -8,10 +8,10 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "client/recording_lines.h"
 #include "hive/file.h"
 #include "hive/json.h"
 #include "hive/memory.h"
+#include "story/recording_lines.h"
 
 #define PIECE_BYTES 65536
 

@@ -5,8 +5,8 @@
 
 #include <cjson/cJSON.h>
 
-#include "client/log_reader.h"
 #include "hive/limits.h"
+#include "reports/log_reader.h"
 
 #define RECORDED_LOGS       ((size_t)2 * HIVE_QUEENS)
 #define RECORDED_LOGS_BYTES ((size_t)128 * 1024 * 1024) /* of all logs together; later lines are left out */

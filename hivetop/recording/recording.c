@@ -11,12 +11,12 @@
 #include <time.h>
 
 #include "base/json.h"
-#include "client/recording_lines.h"
 #include "hive/buffer.h"
 #include "hive/error.h"
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "model/model.h"
+#include "story/recording_lines.h"
 
 #define DAY_MS      INT64_C(86400000)
 #define TIME_MAX_MS 1e14

@@ -1,4 +1,4 @@
-/* Recordings repeat the updates of a model, in the lines of client/recording_lines.h. Files have them
+/* Recordings repeat the updates of a model, in the lines of story/recording_lines.h. Files have them
  * (--record, traces of the simulator), and so has the history in memory. One thread. */
 #ifndef MODEL_RECORDING_H
 #define MODEL_RECORDING_H

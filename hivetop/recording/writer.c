@@ -3,10 +3,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/recording_lines.h"
-#include "client/replication_events.h"
 #include "hive/memory.h"
 #include "recording/recording.h"
+#include "reports/replication_events.h"
+#include "story/recording_lines.h"
 
 #define CLOCK_JITTER_MS 1 /* the two clocks are not read at the same moment */
 

@@ -8,13 +8,13 @@
 #include <stdint.h>
 
 #include "base/json.h"
-#include "client/replication_events.h"
 #include "hive/clock.h"
 #include "hive/error.h"
 #include "hive/http_client.h"
 #include "hive/memory.h"
 #include "model/model.h"
 #include "model/summary.h"
+#include "reports/replication_events.h"
 #include "source/relayed_links.h"
 
 /* Requests at the same time. While nodes answer quickly, fewer are better, since each one costs time at

@@ -8,11 +8,11 @@
 #include <sys/wait.h>
 
 #include "base/parse.h"
-#include "client/log_reader.h"
 #include "hive/clock.h"
 #include "hive/file.h"
 #include "hive/log.h"
 #include "hive/memory.h"
+#include "reports/log_reader.h"
 
 static void forget_logs(struct source *source)
 {

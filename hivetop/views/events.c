@@ -1,8 +1,8 @@
 /* What happened, the newest first, and the results of the safety checks. */
 #include <inttypes.h>
 
-#include "client/story.h"
 #include "hive/clock.h"
+#include "story/story.h"
 
 #include "model/format.h"
 #include "views/view.h"

@@ -6,8 +6,8 @@
 #include <inttypes.h>
 #include <sys/param.h>
 
-#include "client/replication_events.h"
-#include "client/story.h"
+#include "reports/replication_events.h"
+#include "story/story.h"
 #include "ui/raft_log.h"
 
 #define NAME_COLUMNS 12 /* at most */

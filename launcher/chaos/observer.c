@@ -9,12 +9,12 @@
 #include <string.h>
 
 #include "base/array.h"
-#include "client/checks.h"
 #include "control/cluster_status.h"
 #include "hive/clock.h"
 #include "hive/http_client.h"
 #include "hive/limits.h"
 #include "hive/memory.h"
+#include "reports/checks.h"
 #include "systems/system.h"
 
 /* ---- leaders over time ---- */

@@ -5,7 +5,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/drone_features.h"
 #include "control/cluster_status.h"
 #include "control/targets.h"
 #include "daemon/experiments.h"
@@ -16,6 +15,7 @@
 #include "hive/file.h"
 #include "hive/memory.h"
 #include "hosts/hosts.h"
+#include "reports/drone_features.h"
 
 #define FORMED_TIMEOUT_MS 5000 /* how long adding a queen waits for a new cluster to form */
 #define FORCE_AFTER_MS    3000 /* a forced removal tries the regular way for this time */

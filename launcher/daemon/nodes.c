@@ -12,7 +12,6 @@
 #include <unistd.h>
 
 #include "base/reason.h"
-#include "client/replication_events.h"
 #include "control/cluster_status.h"
 #include "daemon/grace.h"
 #include "daemon/joining.h"
@@ -23,6 +22,7 @@
 #include "hive/process.h"
 #include "options/words.h"
 #include "process/children.h"
+#include "reports/replication_events.h"
 
 /* ---- what to do with a node ---- */
 

@@ -4,7 +4,7 @@
 
 #include <errno.h>
 
-#include "client/backup_folder.h"
+#include "backup/backup_folder.h"
 #include "hive/buffer.h"
 
 #define SLOW_START_MS      10000  /* a start that takes longer is reported as slow */

@@ -3,7 +3,7 @@
 #ifndef LOAD_WRITER_H
 #define LOAD_WRITER_H
 
-#include "client/load.h"
+#include "reports/load.h"
 #include "systems/system.h"
 
 /* Everything that these members point to must outlive the writer. The nodes in `cluster_file` may change. */

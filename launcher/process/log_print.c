@@ -4,10 +4,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/log_names.h"
 #include "hive/clock.h"
 #include "hive/terminal.h"
 #include "process/logs.h"
+#include "reports/log_names.h"
 
 #define RESET "\033[0m"
 #define DIM   "\033[2m"

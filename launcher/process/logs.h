@@ -9,13 +9,13 @@
 #include <sys/types.h>
 #include <time.h>
 
-#include "client/log_reader.h"
 #include "hive/buffer.h"
 #include "hive/cluster_file.h"
 #include "hive/limits.h"
 #include "hive/log.h"
 #include "hive/options.h"
 #include "hive/process.h"
+#include "reports/log_reader.h"
 
 /* ---- the logs of a cluster ---- */
 

@@ -6,11 +6,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/log_reader.h"
 #include "hive/buffer.h"
 #include "hive/clock.h"
 #include "hive/log.h"
 #include "hive/terminal.h"
+#include "reports/log_reader.h"
 
 #define RESET "\033[0m"
 #define DIM   "\033[2m"

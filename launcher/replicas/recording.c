@@ -1,15 +1,15 @@
-/* Writes what a hivetop would have recorded of the network: see client/recording_lines.h. */
+/* Writes what a hivetop would have recorded of the network: see story/recording_lines.h. */
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
-#include "client/recording_lines.h"
 #include "hive/clock.h"
 #include "hive/file.h"
 #include "hive/memory.h"
 #include "replicas/network_private.h"
+#include "story/recording_lines.h"
 
 #define RECORDING_BYTES ((size_t)32 * 1024 * 1024) /* without the logs; the recording ends there */
 #define PIECE_BYTES     ((size_t)32 * 1024)

@@ -6,10 +6,10 @@
 #include <string.h>
 
 #include "client/control.h"
-#include "client/load.h"
 #include "hive/log.h"
 #include "options/words.h"
 #include "replicas/protocol.h"
+#include "reports/load.h"
 #include "start/kept_options.h"
 #include "start/system_options.h"
 

@@ -10,8 +10,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "client/backup_folder.h"
-#include "client/checksums.h"
+#include "backup/backup_folder.h"
+#include "backup/checksums.h"
 #include "client/clusters.h"
 #include "client/joined.h"
 #include "cluster/cluster.h"

@@ -6,12 +6,12 @@
 #include <stdio.h>
 
 #include "base/json.h"
-#include "client/decisions.h"
-#include "client/replication_events.h"
-#include "client/story.h"
 #include "control/cluster_status.h"
 #include "hive/clock.h"
 #include "hive/memory.h"
+#include "reports/replication_events.h"
+#include "story/decisions.h"
+#include "story/story.h"
 #include "systems/system.h"
 
 #define TEXT_BYTES 512

@@ -2,8 +2,8 @@
 #ifndef VERBS_LOAD_VERB_H
 #define VERBS_LOAD_VERB_H
 
-#include "client/load.h"
 #include "hive/cluster_file.h"
+#include "reports/load.h"
 #include "verbs/verbs.h"
 
 int load_run(struct verb *verb);

@@ -12,8 +12,6 @@
 
 #include "base/parse.h"
 #include "base/user_locale.h"
-#include "client/replication_events.h"
-#include "client/story.h"
 #include "control/cluster_status.h"
 #include "control/experiment.h"
 #include "diagram/election.h"
@@ -25,6 +23,8 @@
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "hive/process.h"
+#include "reports/replication_events.h"
+#include "story/story.h"
 #include "systems/system.h"
 #include "verbs/event_list.h"
 #include "verbs/verbs.h"

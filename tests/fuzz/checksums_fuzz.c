@@ -2,7 +2,7 @@
  * `hive backup` writes, with Windows line ends. */
 #include <assert.h>
 
-#include "client/checksums.h"
+#include "backup/checksums.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

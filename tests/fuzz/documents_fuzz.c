@@ -1,11 +1,11 @@
 /* Fuzzes the documents that nodes send: whatever was read can be written as JSON. */
 #include <assert.h>
 
-#include "client/data_copy.h"
-#include "client/health.h"
-#include "client/transfer.h"
 #include "hive/events.h"
 #include "hive/memory.h"
+#include "reports/data_copy.h"
+#include "reports/health.h"
+#include "reports/transfer.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,5 +1,5 @@
 /* Fuzzes the translation of etcd's answers. The input has them as "status", "raft" and "members". */
-#include "client/health.h"
+#include "reports/health.h"
 #include "systems/etcd/state.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

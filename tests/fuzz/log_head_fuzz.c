@@ -1,8 +1,8 @@
 /* Fuzzes the head of a line of a log: its parts lie within the line. */
 #include <stdlib.h>
 
-#include "client/log_reader.h"
 #include "hive/log.h"
+#include "reports/log_reader.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

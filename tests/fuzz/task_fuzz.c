@@ -1,7 +1,7 @@
 /* Fuzzes the task document: whatever was read can be written as JSON. */
 #include <stdlib.h>
 
-#include "client/task.h"
+#include "reports/task.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

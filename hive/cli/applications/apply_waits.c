@@ -5,8 +5,8 @@
  * a long job, so the wait for a job also follows the services that are not up yet. */
 #include "cli/applications/apply.h"
 #include "cli/tasks/failure.h"
-#include "client/data_copy.h"
 #include "hive/clock.h"
+#include "reports/data_copy.h"
 
 static bool is_late(const struct apply *apply)
 {

@@ -4,8 +4,8 @@
 #define CLI_APPLICATIONS_RUN_REPORT_H
 
 #include "cli/applications/application.h"
-#include "client/task.h"
 #include "hive/signature.h"
+#include "reports/task.h"
 
 enum run_phase {
     RUN_WAITING,  /* the run reads, uploads or waits, and reports again before it changes anything */

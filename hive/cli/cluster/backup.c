@@ -5,6 +5,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "backup/backup_folder.h"
 #include "base/json.h"
 #include "base/usage.h"
 #include "cli/cluster/backup_sums.h"
@@ -14,7 +15,6 @@
 #include "cli/tasks/data_transfers.h"
 #include "cli/tasks/drones.h"
 #include "cli/tasks/save_target.h"
-#include "client/backup_folder.h"
 #include "client/joined.h"
 #include "hive/certificate.h"
 #include "hive/clock.h"

@@ -5,10 +5,10 @@
 #include <errno.h>
 #include <sys/stat.h>
 
+#include "backup/checksums.h"
 #include "base/file.h"
 #include "base/json.h"
 #include "cli/tasks/save_target.h"
-#include "client/checksums.h"
 #include "hive/memory.h"
 
 /* Returns an object with the name of each archive that the backup must have. The value is the size that

@@ -5,6 +5,8 @@
 #include <sys/param.h>
 #include <sys/stat.h>
 
+#include "backup/backup_folder.h"
+#include "backup/checksums.h"
 #include "base/json.h"
 #include "cli/cluster/backup_sums.h"
 #include "cli/cluster/restore_ports.h"
@@ -12,12 +14,10 @@
 #include "cli/tasks/data_hold.h"
 #include "cli/tasks/data_jobs.h"
 #include "cli/tasks/data_transfers.h"
-#include "client/backup_folder.h"
-#include "client/checksums.h"
-#include "client/data_copy.h"
 #include "hive/clock.h"
 #include "hive/memory.h"
 #include "options/words.h"
+#include "reports/data_copy.h"
 #include "store/store.h"
 
 /* A drone that is healthy now, or the one that had the data of an entry. */

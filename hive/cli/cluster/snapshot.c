@@ -10,13 +10,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "backup/backup_folder.h"
 #include "base/file.h"
 #include "base/json.h"
 #include "cli/cluster/backup_sums.h"
 #include "cli/progress.h"
 #include "cli/seek.h"
 #include "cli/tasks/save_target.h"
-#include "client/backup_folder.h"
 #include "hive/api.h"
 #include "hive/clock.h"
 #include "hive/file.h"

@@ -5,11 +5,11 @@
 #include <sys/signalfd.h>
 #include <unistd.h>
 
-#include "client/event_stream.h"
 #include "hive/clock.h"
 #include "hive/http_client.h"
 #include "hive/json.h"
 #include "hive/memory.h"
+#include "http/event_stream.h"
 
 #define SILENCE_MS     10000 /* queens send a keep-alive every 5 s */
 #define PAUSE_STEP_MS  50

@@ -18,7 +18,6 @@
 #include "base/kernel.h"
 #include "cli/cli.h"
 #include "cli/seek.h"
-#include "client/event_stream.h"
 #include "hive/buffer.h"
 #include "hive/clock.h"
 #include "hive/file.h"
@@ -26,6 +25,7 @@
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "hive/terminal.h"
+#include "http/event_stream.h"
 
 #define SILENCE_MS      10000 /* queens send a keep-alive every 5 s */
 #define COMMAND_LOOK_MS 50    /* for the end of other processes than the first */

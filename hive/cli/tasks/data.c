@@ -7,11 +7,11 @@
 #include "base/usage.h"
 #include "cli/cli.h"
 #include "cli/tasks/data_transfers.h"
-#include "client/data_copy.h"
-#include "client/drone_features.h"
 #include "hive/json.h"
 #include "hive/memory.h"
 #include "hive/terminal.h"
+#include "reports/data_copy.h"
+#include "reports/drone_features.h"
 
 struct data_verb {
     struct cli cli;

@@ -4,8 +4,8 @@
 #include "base/json.h"
 #include "cli/tasks/data_hold.h"
 #include "cli/tasks/data_transfers.h"
-#include "client/data_copy.h"
 #include "hive/memory.h"
+#include "reports/data_copy.h"
 #include "state/services.h"
 
 struct search {

@@ -9,11 +9,11 @@
 
 #include "cli/progress.h"
 #include "cli/seek.h"
-#include "client/data_copy.h"
 #include "hive/clock.h"
 #include "hive/memory.h"
 #include "hive/random.h"
 #include "hive/terminal.h"
+#include "reports/data_copy.h"
 
 #define HOLD_MS         15000
 #define RENEW_MS        1000

@@ -7,8 +7,8 @@
 #include <stdatomic.h>
 
 #include "cli/cli.h"
-#include "client/transfer.h"
 #include "hive/http_client.h"
+#include "reports/transfer.h"
 
 /* The place of a copy of data: a drone, and a directory in its store. */
 struct data_site {

@@ -5,13 +5,13 @@
 #include <libgen.h>
 #include <unistd.h>
 
+#include "backup/backup_folder.h"
 #include "base/json.h"
 #include "base/parse.h"
 #include "cli/tasks/data_hold.h"
 #include "cli/tasks/data_jobs.h"
 #include "cli/tasks/data_transfers.h"
 #include "cli/tasks/drones.h"
-#include "client/backup_folder.h"
 #include "hive/file.h"
 #include "hive/memory.h"
 

@@ -5,12 +5,12 @@
 #include "base/json.h"
 #include "cli/tasks/exec_session.h"
 #include "cli/tasks/task.h"
-#include "client/health.h"
 #include "hive/encoding.h"
 #include "hive/http_client.h"
 #include "hive/memory.h"
 #include "hive/random.h"
 #include "hive/signature.h"
+#include "reports/health.h"
 #include "security/drone_pass.h"
 
 struct exec {

@@ -3,9 +3,9 @@
 #define CLI_TASK_H
 
 #include "cli/cli.h"
-#include "client/task.h"
 #include "hive/error.h"
 #include "hive/limits.h"
+#include "reports/task.h"
 
 #define CLI_NO_RESULT 125 /* of 'run --wait': no program should use it, as with docker and timeout(1) */
 

@@ -8,12 +8,12 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "client/load.h"
 #include "hive/api.h"
 #include "hive/clock.h"
 #include "hive/http_client.h"
 #include "hive/json.h"
 #include "hive/memory.h"
+#include "reports/load.h"
 
 /* ---- the requests ---- */
 

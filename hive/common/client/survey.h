@@ -7,10 +7,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "client/health.h"
 #include "client/session.h"
 #include "hive/api.h"
 #include "hive/http_client.h"
+#include "reports/health.h"
 
 struct survey_node {
     char address[HIVE_ADDRESS_BYTES];

@@ -5,8 +5,8 @@
 #include <assert.h>
 #include <string.h>
 
-#include "client/story.h"
 #include "hive/memory.h"
+#include "story/story.h"
 
 #define SETTLED_US 1000000
 #define SKEW_US    100000 /* how much earlier than its pre-vote another host may date an answer */

@@ -3,8 +3,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "client/story.h"
 #include "diagram/election.h"
+#include "story/story.h"
 
 /* clang-format off */
 static const struct scene_wording step_wordings[] = {

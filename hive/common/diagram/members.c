@@ -3,9 +3,9 @@
 
 #include <string.h>
 
-#include "client/replication_events.h"
-#include "client/story.h"
 #include "diagram/scene.h"
+#include "reports/replication_events.h"
+#include "story/story.h"
 
 static bool reports_voters(const struct hive_event *event)
 {

@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/story.h"
+#include "story/story.h"
 
 #define NAMES_MAX 4 /* more names than this are only counted */
 

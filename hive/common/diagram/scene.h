@@ -3,8 +3,8 @@
 #ifndef DIAGRAM_SCENE_H
 #define DIAGRAM_SCENE_H
 
-#include "client/replication_events.h"
 #include "diagram/members.h"
+#include "reports/replication_events.h"
 
 /* The processes and links at one moment. */
 struct lanes_scene {

@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/story.h"
 #include "hive/memory.h"
+#include "story/story.h"
 
 #define SKEW_US 100000 /* how much earlier than its cause another host may date an event */
 #define TURN_US 5000   /* a leader sends a new entry in the turn of its loop in which it appends the entry */

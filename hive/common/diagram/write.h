@@ -4,8 +4,8 @@
 #ifndef DIAGRAM_WRITE_H
 #define DIAGRAM_WRITE_H
 
-#include "client/replication_events.h"
 #include "diagram/scene.h"
+#include "reports/replication_events.h"
 
 #define WRITE_TEXT_BYTES 24
 

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "client/story.h"
 #include "sim/panels/claims.h"
+#include "story/story.h"
 
 static bool has_arrived(int from, int to, enum raft_message_type type, raft_term term)
 {

@@ -3,11 +3,11 @@
 
 #include <signal.h>
 
-#include "client/replication_events.h"
 #include "hive/memory.h"
 #include "queen/status.h"
 #include "queen/trace.h"
 #include "raft/configuration.h"
+#include "reports/replication_events.h"
 #include "sim/panels/truth.h"
 #include "sim/world.h"
 

@@ -1,11 +1,11 @@
 /* Feeds hivetop's model as its poller does, and hands each text that hivetop makes of it to the claims. */
 #include "sim/panels/dashboard.h"
 
-#include "client/story.h"
 #include "model/last_election.h"
 #include "screens/screens.h"
 #include "sim/panels/claims.h"
 #include "sim/panels/cluster.h"
+#include "story/story.h"
 #include "ui/input.h"
 #include "views/layout.h"
 

@@ -5,11 +5,11 @@
 #include <inttypes.h>
 #include <sys/param.h>
 
-#include "client/load.h"
-#include "client/replication_events.h"
 #include "hive/options.h"
 #include "hive/process.h"
 #include "raft/configuration.h"
+#include "reports/load.h"
+#include "reports/replication_events.h"
 #include "sim/clients.h"
 #include "sim/members.h"
 #include "sim/network.h"

@@ -2,7 +2,7 @@
 #include "sim/panels/truth.h"
 
 #include "base/array.h"
-#include "client/load.h"
+#include "reports/load.h"
 #include "sim/network.h"
 #include "sim/shadow.h"
 #include "state/command.h"

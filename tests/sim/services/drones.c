@@ -3,10 +3,10 @@
 #include <errno.h>
 #include <inttypes.h>
 
-#include "client/drone_features.h"
 #include "hive/api.h"
 #include "hive/http_client.h"
 #include "hive/memory.h"
+#include "reports/drone_features.h"
 #include "sim/services/replace.h"
 #include "sim/services/world.h"
 #include "state/bytes.h"

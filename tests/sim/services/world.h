@@ -4,7 +4,7 @@
 #ifndef SIM_SERVICES_WORLD_H
 #define SIM_SERVICES_WORLD_H
 
-#include "client/data_copy.h"
+#include "reports/data_copy.h"
 #include "scheduler/controller.h"
 #include "sim/events.h"
 #include "sim/random.h"

@@ -12,16 +12,21 @@ BUILD = os.path.abspath(os.environ.get("HIVE_BUILD", os.path.join(ROOT, "build")
 CC = os.environ.get("CC", "cc").split()
 
 # What each module may include besides itself. Headers in include/ belong to the module that implements them.
-BASE, COMMON = {"base"}, {"base", "options", "security", "client", "httpd", "history", "relay", "diagram"}
+BASE = {"base"}
+COMMON = BASE | {"options", "security", "http", "reports", "client", "story", "backup", "httpd", "history", "relay", "diagram"}
 CORE = {"raft", "state", "store"}
 BELOW = {
     "base": set(),
     "options": BASE,
     "security": BASE,
-    "client": BASE | {"options", "security"},
+    "backup": BASE | {"options"},
+    "http": BASE | {"security"},
+    "reports": BASE | {"options", "security", "http"},
+    "client": BASE | {"options", "security", "http", "reports"},
+    "story": BASE | {"reports", "client"},
     "httpd": BASE | {"security"},
     "history": BASE,
-    "diagram": BASE | {"client"},
+    "diagram": BASE | {"reports", "story"},
     "relay": BASE,
     "raft": BASE,
     "state": BASE,
@@ -82,7 +87,7 @@ for _program, _folders in FOLDERS_BELOW.items():
 # Headers in include/ whose source has another name, or is not in COMMON.
 PUBLIC = {
     "node": {"queen.h"},
-    "client": {"api.h", "health_changes.h"},
+    "reports": {"api.h", "health_changes.h"},  # api.h also declares calls of client/, which lies above
 }
 
 # Modules whose results depend on their input alone: no files, sockets, clocks, threads or random numbers.
@@ -176,7 +181,7 @@ def test_modules_include_only_lower_layers():
 
 
 WITHOUT_TASKS = ("raft", "store", "io", "replica", "queen")
-TASK_HEADERS = {"state/tasks.h", "state/services.h", "state/projects.h", "client/task.h"}
+TASK_HEADERS = {"state/tasks.h", "state/services.h", "state/projects.h", "reports/task.h"}
 TASK_NAMES = re.compile(r"\b(fsm|FSM|hive|HIVE)_(?i:task|drone|service|schedule|data|project)\w*|(->|\.)(task|drone)\b")
 # Projects share --max-store-bytes with the keys, and the sweeper frees them for either. It knows no task.
 MAY_KNOW_PROJECTS = {"hive/queen/sweeper.c"}

@@ -8,8 +8,8 @@
 
 #include "api/answer.h"
 #include "api/watch_feed.h"
-#include "client/event_stream.h"
 #include "hive/memory.h"
+#include "http/event_stream.h"
 #include "lib/unit.h"
 
 enum { KEYS = 9, CHANGES = 4, LOG = 300, QUEENS = 2, CLIENTS = 3, RUNS = 1000 };

@@ -5,10 +5,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/story.h"
 #include "hive/memory.h"
 #include "hive/splitmix.h"
 #include "lib/unit.h"
+#include "story/story.h"
 
 static struct hive_story story;
 

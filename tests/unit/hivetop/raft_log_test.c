@@ -1,6 +1,6 @@
 /* The picture of all Raft logs. */
-#include "client/replication_events.h"
 #include "hivetop/ui/raft_log.h"
+#include "reports/replication_events.h"
 #include "unit/hivetop/fixture.h"
 
 static struct raft_log raft_log;

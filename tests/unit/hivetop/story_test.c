@@ -1,7 +1,7 @@
 /* Events of queens and of the launcher: one list in the order of time, whose causes can be shown. */
 #include "base/reason.h"
-#include "client/replication_events.h"
 #include "hivetop/recording/history.h"
+#include "reports/replication_events.h"
 #include "unit/hivetop/fixture.h"
 
 #define AT_US(ms) ((FIXTURE_UNIX_MS + (ms)) * 1000)

@@ -2,12 +2,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "client/load.h"
-#include "client/replication_events.h"
-#include "client/story.h"
 #include "lib/unit.h"
 #include "queen/trace.h"
+#include "reports/load.h"
+#include "reports/replication_events.h"
 #include "state/command.h"
+#include "story/story.h"
 #include "unit/raft/fixture.h"
 
 static struct trace trace;

@@ -1,8 +1,8 @@
 /* Commands are applied to a real state, and the tests compare the lines that people are shown. */
 #include "scheduler/decision_log.h"
 
-#include "client/story.h"
 #include "scheduler/command_texts.h"
+#include "story/story.h"
 #include "unit/state/fixture.h"
 
 #define SPEC "{\"argv\":[\"sleep\",\"600\"]}"

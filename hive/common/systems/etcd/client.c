@@ -8,8 +8,8 @@
 #include <assert.h>
 #include <errno.h>
 
-#include "client/foreign_http.h"
 #include "hive/memory.h"
+#include "http/foreign_http.h"
 #include "systems/etcd/state.h"
 
 #define LOGIN_MS 5000 /* etcd hashes the password slowly */

@@ -6,7 +6,7 @@
 #include <sys/queue.h>
 
 #include "base/usage.h"
-#include "client/fact.h"
+#include "reports/fact.h"
 #include "systems/etcd/client.h"
 
 /* What the session knows about one address that it has called. Times are monotonic. */
