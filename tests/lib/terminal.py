@@ -116,8 +116,8 @@ class Terminal:
         flags = "#{alternate_on} #{cursor_flag} #{keypad_cursor_flag} #{mouse_any_flag}"
         return settings, self.tmux("display-message", "-p", flags)
 
-    def start(self, *arguments, environment=""):
-        self._enter(f"{environment} {HIVETOP} {' '.join(arguments)}")
+    def start(self, *arguments, environment="", program=HIVETOP):
+        self._enter(f"{environment} {program} {' '.join(arguments)}")
 
     def await_prompt(self):
         await_(lambda: self.program() is None, "hivetop has ended")

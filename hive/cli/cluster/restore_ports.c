@@ -137,8 +137,7 @@ static enum hive_exit await_change_over(struct check *check, const char *seen)
         "the data is back, but no task was released, since another cluster was running here, and %s. The "
         "restored programs could write to that cluster's services, and its clients to the restored ones. If "
         "this is a drill, stop the restored cluster now, since commands that name no cluster may reach it, "
-        "and "
-        "rehearse on another machine. After a real loss, restart any old drone here with the new "
+        "and rehearse on another machine. After a real loss, restart any old drone here with the new "
         "--queen-host, and repeat this command. 'hive tasks release --all' goes on regardless",
         seen);
 }

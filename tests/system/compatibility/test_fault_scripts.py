@@ -1,12 +1,12 @@
-"""Scripts around the launcher's faults that work in 1.6.0. Each runs on that release and on the present programs."""
+"""Scripts around the launcher's faults that work in 1.6.0 or 1.7.0. Each runs on its release and on the present programs."""
 
 import json
 import pathlib
 
 import pytest
-from cluster import PATIENCE_S, await_
+from cluster import HIVE, PATIENCE_S, await_
 from launched import LAUNCHER
-from releases import V1_6
+from releases import V1_6, V1_7
 
 
 @pytest.fixture(params=["1.6.0", "present"])
@@ -21,6 +21,18 @@ def test_a_set_up_without_retries_reaches_every_queen(state, programs, harsh):
     options = ["--queens=3", "--drones=0", "--chaos", "--kinds=kill", "--every=1h", "--seed=1", *harsh]
     result = state.run("run", *options, "--", "sh", "-ec", script, program=programs / "launcher")
     assert result.returncode == 0 and "0 faults were injected" in result.stderr, result
+
+
+def test_a_suite_of_1_7_still_passes_and_can_have_its_former_timing(state):
+    def paused_at_start(launcher, *timing):
+        options = ["--queens=3", "--drones=0", "--chaos", "--kinds=pause", "--every=1h", "--seed=1", *timing]
+        script = f'cat "$XDG_STATE_HOME/hive/$HIVE_CLUSTER/cluster.json"; {HIVE} put a 1 --timeout={PATIENCE_S}s >&2'
+        result = state.run("run", *options, "--", "sh", "-ec", script, program=launcher)
+        assert result.returncode == 0, result
+        return [node["name"] for node in json.loads(result.stdout)["nodes"] if node["state"] == "paused"]
+
+    assert paused_at_start(LAUNCHER) == []
+    assert paused_at_start(LAUNCHER, "--first-fault=0") == paused_at_start(V1_7.program("launcher")) != []
 
 
 def test_a_cluster_with_a_small_delay_has_a_spare_queen_and_survives_its_loss(state, programs):

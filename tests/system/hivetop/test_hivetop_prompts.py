@@ -2,14 +2,18 @@
 
 import pytest
 from cluster import await_, hive
+from releases import V1_7
+from terminal import HIVETOP
 
 each_kind_of_terminal = pytest.mark.parametrize("options", [["-p"], []], ids=["marks-pastes", "does-not-mark"])
+also_on_1_7 = pytest.mark.parametrize("terminal", [V1_7, None], ids=["1.7.0", "present"], indirect=True)
 
 
 @pytest.fixture
-def terminal(start_local, open_terminal):
+def terminal(start_local, open_terminal, request):
+    release = getattr(request, "param", None)
     opened = open_terminal(start_local(queens=1, drones=1).environment)
-    opened.start()
+    opened.start(program=release.program("hivetop") if release else HIVETOP)
     opened.await_text("^ WELL")
     return opened
 
@@ -42,6 +46,18 @@ def test_a_pasted_command_runs_unchanged_or_not_at_all(terminal, tmp_path, optio
     terminal.await_text("the end$")
     terminal.press("Enter")
     await_(lambda: keep.read_text() == "kept\na\tb\n", "only the last command has run")
+
+
+@pytest.mark.parametrize("terminal", [V1_7], ids=str, indirect=True)
+def test_the_older_release_runs_two_pasted_lines_as_one_command(terminal, tmp_path):
+    keep = tmp_path / "keep"
+    keep.touch()
+    terminal.press("S")
+    terminal.await_text("^run on a drone:")
+    paste(terminal, f"rm -f {tmp_path}/old\ncat {keep}\n", ["-p"])
+    terminal.await_text("keep$")
+    terminal.press("Enter")
+    await_(lambda: not keep.exists(), "the file that was only to be read is deleted")
 
 
 @each_kind_of_terminal
@@ -89,6 +105,7 @@ def confirm_put(terminal, key, value):
     assert hive("get", key, environment=terminal.environment).stdout.decode() == value
 
 
+@also_on_1_7
 def test_fast_keys_put_a_key(terminal):
     terminal.press("b", "P", "C-u", "k2", "Enter", "v2", "Enter")
     confirm_put(terminal, "k2", "v2")
@@ -96,11 +113,13 @@ def test_fast_keys_put_a_key(terminal):
     confirm_put(terminal, "empty", "")
 
 
+@also_on_1_7
 def test_fast_keys_save_the_log(terminal, tmp_path):
     terminal.press("l", "s", "C-u", f"{tmp_path}/log2", "Enter", "q")
     await_((tmp_path / "log2").exists, "the log is saved")
 
 
+@also_on_1_7
 def test_a_pasted_key_loses_the_blanks_around_it(terminal):
     terminal.press("b", "P", "user/")
     paste(terminal, " k3 ", ["-p"])
