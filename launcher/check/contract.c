@@ -37,7 +37,7 @@ const struct minor_clause minor_clauses[] = {
                          "term that a restart loses", &rule_of_stored_votes},
     [MINOR_OLD_LEADER] = {"The paper requires that a reply has its sender's term, and that a later term in a "
                           "reply deposes a leader",
-                          "leader that stays in office", &rule_of_terms},
+                          "leader that outlasts its term", &rule_of_terms},
     [MINOR_RESET_TIMER] = {"The paper requires that only a granted vote or an append of the current leader "
                            "resets a follower's timer: not an old append, a refusal or a new term",
                            "follower that does not time out", &rule_of_elections},
