@@ -136,7 +136,7 @@ static bool has_final_obstacle(struct cli_wait *wait, const struct hive_task *se
     if (wait->has_failed)
         return true;
     if (strcmp(service->obstacle, "failing") == 0)
-        return !wait->earlier_tasks || is_late(wait) || has_failed_again(wait, service, result);
+        return !wait->earlier_tasks || has_failed_again(wait, service, result);
     /* Without a drone that takes the instance, the awaited attempt has no outcome. */
     bool lacks_drone = strcmp(service->obstacle, "room") == 0 || strcmp(service->obstacle, "drone") == 0;
     return wait->earlier_tasks && lacks_drone && has_crashed_lately(service);
@@ -184,8 +184,7 @@ static bool is_settled(struct cli_wait *wait, const struct hive_task *service, e
                  (is_in(service, "stopping") && wait->goal != CLI_GOAL_SCALED);
     /* An instance that is up may not listen yet. The leader gives it a few seconds for that. */
     bool is_opening_ports = strcmp(service->shortfall, "starting") == 0;
-    bool is_unproven = is_opening_ports || may_crash_again(wait, service);
-    if (!is_up || (is_unproven && !is_late(wait))) {
+    if (!is_up || may_crash_again(wait, service) || (is_opening_ports && !is_late(wait))) {
         show_progress(wait, service);
         return false;
     }
@@ -290,7 +289,7 @@ static void warn_of_shortfall(const struct cli_wait *wait, const struct hive_tas
 {
     if (!service->is_service || !*service->shortfall || strcmp(service->shortfall, "changing") == 0)
         return;
-    if (wait->awaits_attempt && has_crashed_lately(service) && !may_crash_again(wait, service)) {
+    if (wait->awaits_attempt && has_crashed_lately(service)) {
         cli_notice("%s runs again; 'hive apps' lists it as failing until it has run for a minute",
                    cli_task_name(service));
         return;
@@ -347,6 +346,12 @@ enum hive_exit cli_wait_for_goal(struct cli_wait wait, const char *id)
         /* The change was made, so no exit status may suggest that it was not. */
         if (is_over && result != HIVE_EXIT_UNAVAILABLE)
             break;
+        if (was_late && wait.awaits_attempt) {
+            result = cli_fail(
+                HIVE_EXIT_FAILED,
+                "%s has crashed, and no recovery was seen within the timeout: see 'hive tasks %s'", name, id);
+            break;
+        }
         if (was_late) {
             result = cli_fail(
                 HIVE_EXIT_PENDING,

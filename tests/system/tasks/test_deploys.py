@@ -279,7 +279,17 @@ def test_a_worker_that_is_still_down_at_the_timeout_fails_the_deploy(shop, relea
     deploy = crash_worker_during_migration(shop, release.program() if release else HIVE, "--timeout=33s")
     await_pause(shop, 5)
     shop.finish_migrations()
-    assert "does not stay up" in await_end(deploy, 1)
+    await_end(deploy, 1)
+
+
+@pytest.mark.slow
+def test_an_attempt_that_is_too_young_at_the_timeout_is_no_recovery(shop):
+    """The attempt begins in the 34th second, and would have to last until the 50th."""
+    deploy = crash_worker_during_migration(shop, HIVE, "--timeout=44s")
+    await_pause(shop, 5)
+    (shop.folder / "broken").unlink()
+    shop.finish_migrations()
+    assert "no recovery" in await_end(deploy, 1)
 
 
 @pytest.mark.slow
