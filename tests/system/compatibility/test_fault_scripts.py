@@ -35,6 +35,16 @@ def test_a_suite_of_1_7_still_passes_and_can_have_its_former_timing(state):
     assert paused_at_start(LAUNCHER, "--first-fault=0") == paused_at_start(V1_7.program("launcher")) != []
 
 
+@pytest.mark.parametrize("release", [V1_7, None], ids=["1.7.0", "present"])
+def test_with_the_timing_of_1_7_a_patient_set_up_hides_the_outage_from_the_tests(state, release):
+    """The summary reports an outage, although no fault is left when the tests begin. That is why the default differs."""
+    launcher, timing = (release.program("launcher"), []) if release else (LAUNCHER, ["--first-fault=0"])
+    options = ["--queens=3", "--drones=0", "--chaos", "--harsh", "--kinds=kill", "--every=1h", *timing]
+    script = f"until {HIVE} put set-up 1; do :; done; {HIVE} put test 1 --timeout=5s"
+    result = state.run("run", *options, "--", "sh", "-ec", script, program=launcher)
+    assert result.returncode == 0 and "the majority was lost" in result.stderr, result
+
+
 def test_a_cluster_with_a_small_delay_has_a_spare_queen_and_survives_its_loss(state, programs):
     """The delay is small only for the election timeout of this cluster, which hivetop has to learn from the queens."""
     state.cluster(3, 0, "--election-timeout=1s-2s")
