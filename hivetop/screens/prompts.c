@@ -16,7 +16,8 @@ static unsigned type(const struct press *press)
     return REACTION_BACK | (press->text[0] || has_default ? *reaction : REACTION_NONE);
 }
 
-#define PROMPT(...) EXACT_PROMPT(__VA_ARGS__), .state_bytes = sizeof(unsigned), .answers = "\r", .key = type
+#define PASSES_TEXT .state_bytes = sizeof(unsigned), .answers = "\r", .key = type
+#define PROMPT(...) EXACT_PROMPT(__VA_ARGS__), PASSES_TEXT
 
 /* Draws the prompt for a command. While it is empty, it says what Enter alone does. */
 static void draw_command(const struct view *view, const void *state, struct cells *cells)
@@ -32,7 +33,11 @@ static void draw_command(const struct view *view, const void *state, struct cell
 
 static const struct screen task_prompt = {PROMPT("run on a drone: ", UI_INPUT_BYTES, "nothing was submitted"),
                                           .keeps_blanks = true, .draw = draw_command};
-static const struct screen note_prompt = {PROMPT("note: ", EVENT_TEXT_BYTES, "no note was written"),
+static const struct screen note_prompt = {SCREEN_PROMPT,
+                                          "note: ",
+                                          PASSES_TEXT,
+                                          .text_bytes = EVENT_TEXT_BYTES,
+                                          .canceled = "no note was written",
                                           .draw = view_prompt};
 static const struct screen save_prompt = {
     PROMPT("save the last hour as: ", UI_INPUT_BYTES, "nothing was saved"), .draw = view_prompt};

@@ -2,7 +2,7 @@
  * could not do, and asks the same questions.
  *
  * A field holds one line of limited length, so it cannot hold everything that is pasted. That does no harm to
- * a search. But if the screen runs or stores its text (`is_exact`), the field records why the text differs
+ * a search or a note. But if the text must be exact (`is_exact`), the field records why the text differs
  * from the input (`flaw`), and refuses Enter until the user has erased the text. */
 #include "ui/input.h"
 

@@ -49,19 +49,16 @@ TEST(each_paste_of_four_pieces_runs_unchanged_or_is_refused)
 
 TEST(a_text_is_taken_whole_up_to_the_size_of_its_field)
 {
-    static const struct {
-        const char *keys;
-        int most;
-    } prompts[] = {{"S", UI_INPUT_BYTES - 1}, {"s\x15", UI_INPUT_BYTES - 1}, {"m", EVENT_TEXT_BYTES - 1}};
+    static const char *const prompts[] = {"S", "s\x15"};
     for (size_t i = 0; i < LENGTH(prompts); i++) {
-        char *text = hive_format("%0*d", prompts[i].most + 1, 7);
-        press(scene, prompts[i].keys);
+        char *text = hive_format("%0*d", UI_INPUT_BYTES, 7);
+        press(scene, prompts[i]);
         paste(scene, text);
         expect_refusal(scene, "is too long");
-        press(scene, prompts[i].keys);
+        press(scene, prompts[i]);
         press(scene, text);
         expect_refusal(scene, "is too long");
-        press(scene, prompts[i].keys);
+        press(scene, prompts[i]);
         paste(scene, text + 1);
         assert_int_not_equal(press(scene, "\r"), REACTION_NONE);
         assert_string_equal(scene->ui.request.text, text + 1);
@@ -84,6 +81,14 @@ TEST(bytes_that_could_not_be_decoded_are_refused)
     press(scene, "S");
     input_paste(&scene->ui, &scene->model, "rm gr\ufffdn");
     expect_refusal(scene, "invalid bytes");
+}
+
+TEST(a_note_joins_pasted_lines)
+{
+    press(scene, "m");
+    paste(scene, "one\rtwo\r");
+    assert_int_equal(press(scene, "\r"), REACTION_NOTE);
+    assert_string_equal(scene->ui.request.text, "one two");
 }
 
 TEST(a_search_takes_any_paste)
