@@ -155,13 +155,36 @@ static void remove_at(struct events *events, size_t at)
     memmove(&events->items[at], &events->items[at + 1], (events->count - at) * sizeof *events->items);
 }
 
+/* Returns true if `line` says that programs are unreachable, and the leader has given up all of them since.
+ * While a drone is away, the only decisions about programs on it are those that give them up. */
+static bool are_all_given_up(const struct decisions *decisions, const struct decision *line)
+{
+    if (line->kind != DECISION_DRONE_LOST && line->kind != DECISION_DRONE_STOPPED)
+        return false;
+    for (const struct decision *loss = line; loss; loss = decisions_previous_in_line(decisions, loss)) {
+        int left = loss->task_count;
+        for (const struct decision *later = loss + 1; left > 0; later++) {
+            if (later == decisions->items + decisions->count)
+                return false;
+            bool is_there = strcmp(later->drone, loss->drone) == 0;
+            if (is_there && later->kind == DECISION_DRONE_AVAILABLE)
+                return false;
+            left -= is_there && !later->address[0];
+        }
+    }
+    return true;
+}
+
 void events_add_from_decision(struct events *events, const struct decisions *decisions,
                               const struct decision *decision, enum event_level level, const char *text)
 {
     const struct decision *previous = decisions_previous_in_line(decisions, decision);
     for (size_t i = events->count; i-- > 0;) {
         const struct decision *earlier = decisions_find(decisions, events->items[i].decision);
-        if (earlier && (earlier == previous || decision_outdates(decision, earlier)))
+        if (!earlier)
+            continue;
+        if (earlier == previous || decision_outdates(decision, earlier) ||
+            are_all_given_up(decisions, earlier))
             remove_at(events, i);
     }
     struct event *event = insert(events, decision->time_us);

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/array.h"
 #include "hive/encoding.h"
@@ -315,16 +316,17 @@ static void count_instances(struct task_list *list)
         struct task *task = list->items[i];
         task->running = task->pass == list->pass ? 0 : -1; /* those that were only kept have ended */
         if (task->state == TASK_SERVICE)
-            task->restarts = task->restarted_ms = task->renewed = 0;
+            task->restarts = task->restarted_ms = task->renewed = task->unreachable = 0;
     }
     for (size_t i = 0; i < list->count; i++) {
         const struct task *task = list->items[i];
-        bool runs = task->state == TASK_RUNNING && !task->is_stopping && !task->is_unhealthy &&
-                    !task->is_unreachable && task->pass == list->pass;
-        size_t at = task->service && runs ? place_of(list, task->service) : list->count;
+        size_t at = task->service && task->pass == list->pass ? place_of(list, task->service) : list->count;
         if (at == list->count || list->items[at]->number != task->service)
             continue;
         struct task *service = list->items[at];
+        service->unreachable += task->is_unreachable;
+        if (task->state != TASK_RUNNING || task->is_stopping || task->is_unhealthy || task->is_unreachable)
+            continue;
         service->running++;
         service->renewed += !task->is_superseded;
         if (task->restarted_ms > service->restarted_ms) {
@@ -465,6 +467,9 @@ void task_reason(const struct task *task, int64_t now_ms, char *text, size_t byt
                  : task->is_restarted   ? "restarting"
                                         : "updating",
                  task->progress);
+    else if (task->state == TASK_SERVICE && task->unreachable && task->running < task->replicas)
+        snprintf(text, bytes, "%d of %d instances unreachable", task->unreachable,
+                 MAX(task->replicas, task->unreachable));
     else if (task->state == TASK_SERVICE && task->outdated)
         snprintf(text, bytes, "%d outdated, %d of %d instances run", task->outdated, task->running,
                  task->replicas);

@@ -75,6 +75,8 @@ struct task {
     char phase[16];
     /* Owned; may be empty. `published` has addresses, and `ports` words such as "http=41234". */
     char *progress, *published, *ports;
+    /* Of a service: how many instances are on lost drones, where they may still run. */
+    int unreachable;
     /* Of a service: how many of `running` have the present revision. */
     int renewed;
     /* Set by task_order.c: it is shown under its service, and it replaces an old instance. */

@@ -56,6 +56,28 @@ static int write_time(const struct view *view, const struct event *event, int co
     return width;
 }
 
+/* Beside the picture, the panel is narrow but high, so all lines wrap. Elsewhere, only the decision on a move
+ * is worth the row of another event. Scrolling needs one row for each event. */
+static bool may_wrap(const struct view *view, const struct event *event, struct area area)
+{
+    const struct decision *decision = decisions_find(&view->model->decisions, event->decision);
+    if (view_is_focused(view, UI_PANEL_EVENTS))
+        return false;
+    return area.row == view->panels.cluster.row || (decision && decision->kind == DECISION_REASSIGNED);
+}
+
+/* Draws an event's text, and returns its rows. A line that is too long first loses its earlier jobs. */
+static int draw_text(struct cells *cells, struct area area, bool wraps, enum style style, char *text)
+{
+    if (wraps && area.rows > 1)
+        return view_paragraph(cells, area, 0, "", 0, style, text);
+    char *earlier_jobs = strstr(text, DECISION_EARLIER_JOBS);
+    if (earlier_jobs && cells_width(text) >= area.columns)
+        *earlier_jobs = '\0';
+    cells_put(cells, area.column + 1, area.row, area.columns - 1, style, text);
+    return 1;
+}
+
 void view_events(const struct view *view, struct cells *cells, struct area area)
 {
     const struct ui *ui = view->ui;
@@ -73,9 +95,6 @@ void view_events(const struct view *view, struct cells *cells, struct area area)
     else if (ui->is_print_out && !view->is_broken) /* on a terminal, c shows them */
         checks_line(&view->model->checks, tail, sizeof tail);
     view_heading(cells, area, &heading);
-    /* Beside the picture, the panel is narrow but high, so long lines wrap. Scrolling needs one row for each
-     * event. */
-    bool wraps = area.row == view->panels.cluster.row && !view_is_focused(view, UI_PANEL_EVENTS);
     for (int row = area.row; row < end; row++)
         cells_tag(cells, area.column, row, area.columns, TAG(TAG_EVENT, 0));
     for (int i = first, row = area.row + 1; i < count && row < end; i++) {
@@ -91,11 +110,7 @@ void view_events(const struct view *view, struct cells *cells, struct area area)
         if (event->kind != EVENT_NOTE && event->level != EVENT_BAD)
             style = STYLE_NORMAL;
         struct area rest = {area.column + width + 3, row, area.columns - width - 3, end - row};
-        int rows = 1;
-        if (wraps)
-            rows = view_paragraph(cells, rest, 0, "", 0, style, text);
-        else
-            cells_put(cells, rest.column + 1, row, rest.columns - 1, style, text);
+        int rows = draw_text(cells, rest, may_wrap(view, event, area), style, text);
         if (i == selected && view_is_focused(view, UI_PANEL_EVENTS)) {
             cells_put(cells, area.column, row, 1, STYLE_NORMAL, ">");
             cells_mark(cells, area.column, row, area.columns);

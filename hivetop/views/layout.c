@@ -6,6 +6,7 @@
 
 #include "hive/memory.h"
 #include "model/model.h"
+#include "model/submission.h"
 #include "terminal/cells.h"
 #include "ui/messages.h"
 #include "ui/task_poller.h"
@@ -20,7 +21,8 @@
 #define COMMITS_MIN        60
 #define SCRIPT_COMMITS_MIN 10
 
-#define SHORT_ELECTION_ROWS 6 /* the headings and four steps */
+#define SHORT_ELECTION_ROWS 6   /* the headings and four steps */
+#define EXAMPLE_COLUMNS     156 /* half of this width holds each line about the example */
 
 static void make_rows(struct view *view)
 {
@@ -106,18 +108,22 @@ static bool has_terms(const struct model *model)
     return is_any_alive && !has_entries && model_supports(model, SYSTEM_LOG_VIEW);
 }
 
+/* The single row of the tour's example is not worth cutting the lines about its move. */
 static bool may_have_tasks(const struct view *view)
 {
     const struct tasks *newest = view->ui->newest;
+    bool gives_way = newest->shown_count && view->all.columns < EXAMPLE_COLUMNS;
+    for (size_t i = 0; gives_way && i < newest->shown_count; i++)
+        gives_way = example_has_task(newest->shown[i]);
     bool is_known_empty =
         newest->is_complete ||
         (view->summary.leader && !memcmp(&view->summary.leader->health.tasks, &(struct hive_task_counts){0},
                                          sizeof(struct hive_task_counts)));
-    return !view->ui->moment.shown_ms && (newest->shown_count || !is_known_empty);
+    return !view->ui->moment.shown_ms && !gives_way && (newest->shown_count || !is_known_empty);
 }
 
 /* Returns true if a service has started or a program has moved since the last step of the election or write.
- * On a small screen, the events then keep two lines: an election gets shorter, and a write may give way. */
+ * On a small screen, a recent election then gets shorter. An old election or a write may give way. */
 static bool has_newer_move(const struct view *view)
 {
     const struct election *election = view->election.election;
@@ -164,10 +170,10 @@ static void place_panels(const struct view *view, struct ui *ui, int columns, in
         content.lacks_drones = false;
     }
     view_measure_election(view, &content);
-    if (content.is_election_new && has_newer_move(view)) {
-        if (view->election.write->count)
-            content.is_election_new = false;
-        else
+    if (has_newer_move(view)) {
+        content.is_election_new &= !view->election.write->count;
+        content.has_newer_move = !content.is_election_new;
+        if (content.is_election_new)
             content.election_rows_min = MIN(content.election_rows_min, SHORT_ELECTION_ROWS);
     }
     panels_make(columns, rows, &content, panels);

@@ -60,6 +60,8 @@ struct panels_content {
     int election_rows, election_rows_min;
     /* It may take rows from the nodes and the events. */
     bool is_election_new;
+    /* It is not recent, and a service has started or moved since, so the events need their rows. */
+    bool has_newer_move;
 };
 
 void panels_make(int columns, int rows, const struct panels_content *content, struct panels *panels);

@@ -140,21 +140,19 @@ static void make_side(struct area *below, const struct panels_content *content, 
     panels->messages = right;
 }
 
-/* Places the events in `area`. At their right go the tasks, or commits that had no room above, or the
- * messages. Tasks that would leave the events less than `wanted` columns go below them, or are left out. The
- * notice does not count for that, since it comes and goes. */
+/* Places the events in `area`. The tasks get its right half, or its lower half if details are open. Without
+ * tasks, the events get `wanted` columns, beside commits that had no room above, or beside the messages. */
 static void make_lists(struct area area, int wanted, const struct panels_content *content,
                        struct panels *panels)
 {
     int columns = MAX(area.columns / 2, MIN(wanted, area.columns - COLUMN_GAP - SIDE_COLUMNS_MIN));
-    int half = (area.rows + content->notice_rows) / 2;
     bool lacks_commits = content->has_commits && panels->cluster.rows > 0 && panels->commits.rows == 0;
     panels->events = area;
-    if (content->has_tasks && columns >= wanted) {
-        panels->tasks = take_right(&panels->events, columns);
-    } else if (content->has_tasks && half > EVENTS_ROWS_MIN) {
-        panels->events.rows = MIN(half, area.rows);
-        panels->tasks = view_below(area, panels->events.rows);
+    if (content->has_tasks && content->has_details) {
+        panels->events = take_rows(&area, area.rows / 2, 0);
+        panels->tasks = area;
+    } else if (content->has_tasks) {
+        panels->tasks = take_right(&panels->events, area.columns / 2);
     } else if (lacks_commits && area.rows >= COMMITS_ROWS_MIN) {
         panels->commits = take_right(&panels->events, columns);
     } else if (content->has_messages && !content->has_details) {
@@ -207,7 +205,7 @@ static void make_below(struct area below, const struct panels_content *content, 
         make_wide(below, content, gap, panels);
         return;
     }
-    int kept = gap + (below.rows > ROOMY_ROWS ? EVENTS_ROWS : EVENTS_ROWS_MIN);
+    int kept = gap + (below.rows > ROOMY_ROWS || content->has_newer_move ? EVENTS_ROWS : EVENTS_ROWS_MIN);
     panels->election = take_rows(&below, election_rows(content, below.rows, kept), gap);
     panels->events = below;
 }

@@ -218,7 +218,7 @@ static void describe_end(struct hive_buffer *text, const struct line *line)
         hive_buffer_format(text, " on %s", last->drone);
     append_result(text, last);
     if (line->other_jobs.count) {
-        hive_buffer_append_text(text, "; earlier ");
+        hive_buffer_append_text(text, DECISION_EARLIER_JOBS);
         name_list_append(text, &line->other_jobs, "others");
     }
 }

@@ -122,6 +122,9 @@ const struct decision *decisions_previous_in_line(const struct decisions *decisi
 
 /* ---- decision_sentences.c ---- */
 
+/* In a sentence about several jobs, this text begins the last part, which names the other jobs. */
+#define DECISION_EARLIER_JOBS "; earlier "
+
 /* Writes the sentence of the line that ends with `decision`. The story names the leader and the fault that
  * came before, and must be on the same clock as the decisions. */
 void decisions_describe(const struct decisions *decisions, const struct decision *decision,

@@ -76,6 +76,10 @@ TEST(a_long_election_shares_a_small_screen_with_a_later_move)
     ui_set_status(&scene->ui, &scene->model, EVENT_INFO, "a notice takes a row");
     assert_shows(scene, "q1 wins and leads term 3");
     assert_shows(scene, "nap has moved");
+    for (int i = 0; i < 3; i++)
+        model_take_event(&scene->model, EVENT_INFO, "a newer line");
+    go_to(scene, 40000); /* an old election leaves at least four lines */
+    assert_shows(scene, "nap has moved");
 }
 
 TEST(the_replay_can_be_held_and_stepped_and_ends_in_the_present)

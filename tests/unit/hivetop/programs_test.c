@@ -159,13 +159,33 @@ TEST(the_tasks_keep_their_place_and_cut_no_decision)
         calm_model(scene, 5, 3);
         scene->ui.newest = &tasks;
         int place = find_tasks(scene, columns, 26);
-        assert_true(place >= 0);
+        assert_in_range(place % 1000, columns / 2, columns / 2 + 4);
         model_take_event(&scene->model, EVENT_INFO, "%0110d", 0);
-        model_take_event(&scene->model, EVENT_INFO, LONG_DECISION);
+        move_nap(&scene->model);
         assert_int_equal(find_tasks(scene, columns, 26), place);
-        assert_shows_at(scene, columns, 26, LONG_DECISION);
+        assert_shows_at(scene, columns, 26, "majority)");
         scene->ui.newest = NULL;
     }
+}
+
+TEST(the_earlier_jobs_of_a_line_are_named_only_where_they_fit)
+{
+    model_take_event(&scene->model, EVENT_BAD, "several jobs have failed, last a; earlier %060d", 0);
+    assert_null(strstr(screen_text(scene, 80, 24, false), "earlier"));
+    assert_shows_at(scene, 119, 24, "last a; earlier 000");
+}
+
+TEST(the_programs_of_lost_drones_are_unreachable_until_the_last_one_is_given_up)
+{
+    struct model *model = &scene->model;
+    struct decision losses[] = {{.index = 1, .kind = DECISION_DRONE_LOST, .drone = "d1", .task_count = 2},
+                                {.index = 2, .kind = DECISION_DRONE_LOST, .drone = "d2", .task_count = 2}};
+    model_take_decisions(model, model->nodes[0], losses, LENGTH(losses));
+    for (uint64_t i = 0; i < 4; i++) {
+        assert_int_equal(count_events(model, "every program on d1 and d2 is unreachable"), 1);
+        decide(model, 3 + i, DECISION_WAITING, i < 2 ? "d2" : "d1", "");
+    }
+    assert_int_equal(count_events(model, "unreachable"), 0);
 }
 
 TEST(a_line_beside_the_picture_keeps_its_end)

@@ -377,7 +377,7 @@ SCREEN_TEST(a_large_main_screen_has_the_newest_tasks)
     render(&scene->model, &scene->ui, 120, 40, false, &cells);
     for (int i = 0; i < 120 * 40; i++)
         clickable += cells.grid[i].tag == TAG(TAG_KEY, 't');
-    assert_true(clickable > 4 * 45); /* all of the panel, and not only the key in the last row */
+    assert_true(clickable > 5 * 50); /* all of the panel, and not only the key in the last row */
     cells_finish(&cells);
     press(scene, "t5\033");
     show_screen(scene, &overview_screen);
@@ -423,6 +423,9 @@ SCREEN_TEST(tasks_that_should_run_but_do_not_are_marked)
          "{'id':'task-201','state':'running','service':'task-200'},"
          "{'id':'task-202','state':'pending','service':'task-200'",
          "1s ! -      job: 1 of 2 instances run"},
+        {"'state':'service','submitted_at_ms':1789999999000,'replicas':1},"
+         "{'id':'task-201','kind':'exec','state':'running','unreachable':true,'service':'task-200'",
+         "1s ! -      job: 1 of 1 instances unreachable"},
         {"'state':'service','submitted_at_ms':1789999999000,'replicas':1,'outdated':1},"
          "{'id':'task-201','state':'running','service':'task-200'",
          "1s   -      job: 1 outdated, 1 of 1 instances run"},
@@ -447,7 +450,7 @@ SCREEN_TEST(tasks_that_should_run_but_do_not_are_marked)
         assert_int_equal(task_list_take(&tasks.list, json, strlen(json), &next, NULL), 0);
         free(json);
         tasks_update(&tasks);
-        assert_shows_at(scene, 135, 40, cases[i][1]);
+        assert_shows_at(scene, 120, 40, cases[i][1]);
     }
 }
 
