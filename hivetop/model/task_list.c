@@ -468,16 +468,15 @@ void task_reason(const struct task *task, int64_t now_ms, char *text, size_t byt
                                         : "updating",
                  task->progress);
     else if (task->state == TASK_SERVICE && task->unreachable && task->running < task->replicas)
-        snprintf(text, bytes, "%d of %d instances unreachable", task->unreachable,
+        snprintf(text, bytes, "%d of %d unreachable", task->unreachable,
                  MAX(task->replicas, task->unreachable));
     else if (task->state == TASK_SERVICE && task->outdated)
-        snprintf(text, bytes, "%d outdated, %d of %d instances run", task->outdated, task->running,
-                 task->replicas);
+        snprintf(text, bytes, "%d outdated, %d of %d running", task->outdated, task->running, task->replicas);
     else if (task->state == TASK_SERVICE && task_is_unstable(task, now_ms))
-        snprintf(text, bytes, "%lld restarts, %d of %d instances run", (long long)task->restarts,
-                 task->running, task->replicas);
+        snprintf(text, bytes, "%lld restarts, %d of %d running", (long long)task->restarts, task->running,
+                 task->replicas);
     else if (task->state == TASK_SERVICE)
-        snprintf(text, bytes, "%d of %d instances run", task->running, task->replicas);
+        snprintf(text, bytes, "%d of %d running", task->running, task->replicas);
     else if (task->state == TASK_SCHEDULED && task->next_run_ms)
         describe_schedule(task, now_ms, text, bytes);
     else if (task->is_stopping && !task_is_finished(task->state))

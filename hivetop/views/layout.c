@@ -6,7 +6,6 @@
 
 #include "hive/memory.h"
 #include "model/model.h"
-#include "model/submission.h"
 #include "terminal/cells.h"
 #include "ui/messages.h"
 #include "ui/task_poller.h"
@@ -21,8 +20,7 @@
 #define COMMITS_MIN        60
 #define SCRIPT_COMMITS_MIN 10
 
-#define SHORT_ELECTION_ROWS 6   /* the headings and four steps */
-#define EXAMPLE_COLUMNS     156 /* half of this width holds each line about the example */
+#define SHORT_ELECTION_ROWS 6 /* the headings and four steps */
 
 static void make_rows(struct view *view)
 {
@@ -108,18 +106,14 @@ static bool has_terms(const struct model *model)
     return is_any_alive && !has_entries && model_supports(model, SYSTEM_LOG_VIEW);
 }
 
-/* The single row of the tour's example is not worth cutting the lines about its move. */
 static bool may_have_tasks(const struct view *view)
 {
     const struct tasks *newest = view->ui->newest;
-    bool gives_way = newest->shown_count && view->all.columns < EXAMPLE_COLUMNS;
-    for (size_t i = 0; gives_way && i < newest->shown_count; i++)
-        gives_way = example_has_task(newest->shown[i]);
     bool is_known_empty =
         newest->is_complete ||
         (view->summary.leader && !memcmp(&view->summary.leader->health.tasks, &(struct hive_task_counts){0},
                                          sizeof(struct hive_task_counts)));
-    return !view->ui->moment.shown_ms && !gives_way && (newest->shown_count || !is_known_empty);
+    return !view->ui->moment.shown_ms && (newest->shown_count || !is_known_empty);
 }
 
 /* Returns true if a service has started or a program has moved since the last step of the election or write.
@@ -136,6 +130,14 @@ static bool has_newer_move(const struct view *view)
         if (decision_is_milestone(&decisions->items[i]) && decisions->items[i].kind != DECISION_FAILED)
             return true;
     }
+    return false;
+}
+
+static bool has_move(const struct decisions *decisions)
+{
+    for (size_t i = 0; i < decisions->count; i++)
+        if (decisions->items[i].kind == DECISION_REASSIGNED)
+            return true;
     return false;
 }
 
@@ -156,6 +158,7 @@ static void place_panels(const struct view *view, struct ui *ui, int columns, in
         .has_log = has_terms(model) && !ui_is_for_scripts(ui),
         .idle_drones = count_idle_drones(view),
         .has_used_drones = has_used_drones(model),
+        .has_move = has_move(&model->decisions),
         .has_load = model->load.rate > 0,
         .notice_rows = notice_rows,
         .has_footer = !ui->is_print_out,

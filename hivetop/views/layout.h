@@ -62,6 +62,8 @@ struct panels_content {
     bool is_election_new;
     /* It is not recent, and a service has started or moved since, so the events need their rows. */
     bool has_newer_move;
+    /* The events have the long lines about a move. This rarely changes, so the tasks keep their place. */
+    bool has_move;
 };
 
 void panels_make(int columns, int rows, const struct panels_content *content, struct panels *panels);

@@ -27,6 +27,7 @@
 #define LANE_COLUMNS       4
 #define LANES_MIN          5  /* fewer lanes get as much width as this many */
 #define EVENTS_COLUMNS     93 /* for a decision about a program whose name has 23 characters */
+#define MOVE_COLUMNS       77 /* for the lines about the move of a program with a short name */
 #define SIDE_COLUMNS_MIN   35 /* for a panel beside the events */
 #define COLUMN_GAP         2
 #define NOTICE_ROWS        1 /* the height that a notice rarely exceeds */
@@ -140,7 +141,7 @@ static void make_side(struct area *below, const struct panels_content *content, 
     panels->messages = right;
 }
 
-/* Places the events in `area`. The tasks get its right half, or its lower half if details are open. Without
+/* Places the events in `area`. The tasks go at their right, or below them if details are open. Without
  * tasks, the events get `wanted` columns, beside commits that had no room above, or beside the messages. */
 static void make_lists(struct area area, int wanted, const struct panels_content *content,
                        struct panels *panels)
@@ -152,7 +153,8 @@ static void make_lists(struct area area, int wanted, const struct panels_content
         panels->events = take_rows(&area, area.rows / 2, 0);
         panels->tasks = area;
     } else if (content->has_tasks) {
-        panels->tasks = take_right(&panels->events, area.columns / 2);
+        int needed = content->has_move ? MOVE_COLUMNS : 0;
+        panels->tasks = take_right(&panels->events, MAX(area.columns / 2, needed));
     } else if (lacks_commits && area.rows >= COMMITS_ROWS_MIN) {
         panels->commits = take_right(&panels->events, columns);
     } else if (content->has_messages && !content->has_details) {

@@ -152,7 +152,7 @@ static int find_tasks(struct scene *scene, int columns, int rows)
     return place;
 }
 
-TEST(the_tasks_keep_their_place_and_cut_no_decision)
+TEST(the_tasks_keep_their_place_until_a_move_needs_the_room)
 {
     struct tasks tasks = {.model = &scene->model, .is_tail = true, .is_shown = true};
     for (int columns = 120; columns <= 200; columns += 5) {
@@ -161,8 +161,9 @@ TEST(the_tasks_keep_their_place_and_cut_no_decision)
         int place = find_tasks(scene, columns, 26);
         assert_in_range(place % 1000, columns / 2, columns / 2 + 4);
         model_take_event(&scene->model, EVENT_INFO, "%0110d", 0);
-        move_nap(&scene->model);
         assert_int_equal(find_tasks(scene, columns, 26), place);
+        move_nap(&scene->model);
+        assert_in_range(find_tasks(scene, columns, 26) % 1000, MAX(columns / 2, 77), columns - 39);
         assert_shows_at(scene, columns, 26, "majority)");
         scene->ui.newest = NULL;
     }

@@ -422,16 +422,16 @@ SCREEN_TEST(tasks_that_should_run_but_do_not_are_marked)
         {"'state':'service','submitted_at_ms':1789999999000,'instances':2,'replicas':2},"
          "{'id':'task-201','state':'running','service':'task-200'},"
          "{'id':'task-202','state':'pending','service':'task-200'",
-         "1s ! -      job: 1 of 2 instances run"},
+         "1s ! -      job: 1 of 2 running"},
         {"'state':'service','submitted_at_ms':1789999999000,'replicas':1},"
          "{'id':'task-201','kind':'exec','state':'running','unreachable':true,'service':'task-200'",
-         "1s ! -      job: 1 of 1 instances unreachable"},
+         "1s ! -      job: 1 of 1 unreachable"},
         {"'state':'service','submitted_at_ms':1789999999000,'replicas':1,'outdated':1},"
          "{'id':'task-201','state':'running','service':'task-200'",
-         "1s   -      job: 1 outdated, 1 of 1 instances run"},
+         "1s   -      job: 1 outdated, 1 of 1 running"},
         {"'state':'service','submitted_at_ms':1789999999000,'instances':1,'replicas':1},"
          "{'id':'task-201','state':'running','service':'task-200'",
-         "1s   -      job: 1 of 1 instances run"},
+         "1s   -      job: 1 of 1 running"},
         {"'state':'failed','submitted_at_ms':1789999999000,'exit_code':3,'detail':'exit code 3'",
          "1s ! -      job: exit code 3"},
         {"'state':'held','submitted_at_ms':1789999999000,'replicas':2", "1s ! -      job: held"},
@@ -468,14 +468,14 @@ SCREEN_TEST(a_program_that_keeps_crashing_is_marked_while_it_runs)
     assert_int_equal(task_list_take(&tasks.list, json, strlen(json), &next, NULL), 0);
     tasks_update(&tasks);
     assert_shows_at(scene, 120, 40, "web: 4 restarts, the last one 2s ago");
-    assert_shows_at(scene, 120, 40, "web: 4 restarts, 1 of 1 instances run");
+    assert_shows_at(scene, 120, 40, "web: 4 restarts, 1 of 1 running");
     show_screen(scene, &overview_screen);
     scene->ui.newest = scene->ui.unfinished = &tasks;
     tasks.is_tail = tasks.is_shown = true;
     assert_shows_at(scene, 120, 40, "   -      moved"); /* its drones were drained */
     assert_shows_at(scene, 120, 40, " ! -      web: 4 restarts");
     model_set_time(&scene->model, FIXTURE_NOW_MS + 60000, FIXTURE_UNIX_MS + 60000);
-    assert_shows_at(scene, 120, 40, "   -      web: 1 of 1 instances run");
+    assert_shows_at(scene, 120, 40, "   -      web: 1 of 1 running");
 }
 
 /* The style of this text on a large screen, below the header. */
@@ -566,7 +566,7 @@ SCREEN_TEST(the_newest_tasks_have_a_service_instead_of_its_instances)
     assert_shows(scene, ", last on d1, attempt 0, exit 3");
     *instance = running;
     show_screen(scene, &overview_screen);
-    const char *row = strstr(screen_text(scene, 120, 40, false), "web: 2 of 2 instances run");
+    const char *row = strstr(screen_text(scene, 120, 40, false), "web: 2 of 2 running");
     assert_non_null(row);
     assert_null(strstr(row + 4, "web"));
     press(scene, "/web");
@@ -598,7 +598,7 @@ SCREEN_TEST(a_stopped_service_is_no_problem_among_the_newest_tasks)
     begin(&tasks.list, true);
     assert_int_equal(task_list_take(&tasks.list, stopped, strlen(stopped), &next, NULL), 0);
     tasks_update(&tasks);
-    assert_shows_at(scene, 120, 40, "web: 1 of 1 instances run");
+    assert_shows_at(scene, 120, 40, "web: 1 of 1 running");
     begin(&unfinished.list, true);
     unfinished.list.from = UINT64_MAX;
     assert_int_equal(task_list_take(&unfinished.list, none, strlen(none), &next, NULL), 0);
