@@ -256,7 +256,7 @@ def test_a_worker_that_recovers_after_the_migration_does_not_fail_the_deploy(sho
 
 
 def await_pause(shop, restarts):
-    """Waits until the worker has crashed so many times. Its pause then takes 2 ** (restarts - 1) seconds."""
+    """Waits until the worker has crashed `restarts` times. Its pause then takes 2 ** (restarts - 1) seconds."""
     def pauses():
         return any(task.get("restarts", 0) >= restarts for task in shop.cluster.request("GET", "/tasks").json()["tasks"])
     await_(pauses, f"the worker has crashed {restarts} times")
