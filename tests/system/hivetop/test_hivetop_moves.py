@@ -189,6 +189,9 @@ def judge_move(world, moment, formers, drones, seconds, cause, fate):
 def judge_decision(world, leader, drones, index):
     """The entry is in the log of a majority, in a term that this queen has won."""
     queens = [node for node in world.state.ledger()["nodes"] if node["role"] == "queen"]
+    # A queen that has just restarted knows the names of tasks and drones only once it has applied its log.
+    await_(lambda: all(call(queen["address"], "GET", "/healthz", token=None).json()["log"]["applied"] >= int(index)
+                       for queen in queens), "each queen has applied the entry")  # fmt: skip
     logs = [call(queen["address"], "GET", f"/log?after={int(index) - 1}", token=None).json() for queen in queens]
     entries = [entry for log in logs for entry in log["entries"] if entry["index"] == int(index)]
     assert len(entries) >= 2 and all(entry["text"] in [f"nap goes to {drone}" for drone in names(drones)] for entry in entries)
