@@ -280,21 +280,32 @@ static int write_junit(const struct check *check, struct hive_error *error)
     return result;
 }
 
+/* Creates the directories for failures and for warnings, or neither. Both are created before any scenario
+ * runs, because the check deletes what is in them, and so must not share them with another check. Returns 0,
+ * or a negative errno and a message. */
+static int create_directories(struct check *check, const char *state, struct hive_error *error)
+{
+    char *name = hive_format("check-%d", (int)getpid());
+    const char *parent = check->artifacts;
+    int result = artifacts_create_directory(state, "", name, parent, &check->directory, error);
+    if (!result)
+        result = artifacts_create_directory(state, ".", name, parent, &check->warnings_directory, error);
+    if (result)
+        rmdir(check->directory);
+    free(name);
+    return state_place_advise(error, result, parent ? "--artifacts" : STATE_PLACE_VARIABLE);
+}
+
 /* Runs the prepared check, prints its report, and returns the exit status. */
 static int run(struct check *check)
 {
     struct hive_error error;
     struct hive_buffer text = {0};
-    char *state = hive_file_state_directory(&error), *name = hive_format("check-%d", (int)getpid());
-    check->directory = state ? artifacts_directory(state, "", name, check->artifacts) : NULL;
-    check->warnings_directory = state ? artifacts_directory(state, ".", name, check->artifacts) : NULL;
-    free(state);
-    free(name);
+    char *state = hive_file_state_directory(&error);
     /* Writing the unfinished report now detects a wrong path early, and replaces older results. */
-    if (!check->directory || write_junit(check, &error))
-        return hive_options_fail(HIVE_EXIT_FAILED, &error);
-    int result = hive_file_make_directories(check->directory, 0700, &error);
-    if (state_place_advise(&error, result, check->artifacts ? "--artifacts" : STATE_PLACE_VARIABLE))
+    bool is_ready = state && !write_junit(check, &error) && !create_directories(check, state, &error);
+    free(state);
+    if (!is_ready)
         return hive_options_fail(HIVE_EXIT_FAILED, &error);
     const struct sigaction action = {.sa_handler = on_interrupt, .sa_flags = (int)SA_RESETHAND};
     sigaction(SIGINT, &action, NULL);
@@ -302,7 +313,7 @@ static int run(struct check *check)
     hive_buffer_format(&text, "checking %d copies of %s, seed %" PRId64 "\n", REPLICAS, check->report.program,
                        check->settings.seed);
     print(check->is_json ? stderr : stdout, &text);
-    result = check->settings.is_lab ? run_lab(check, &error) : run_scenarios(check, &error);
+    int result = check->settings.is_lab ? run_lab(check, &error) : run_scenarios(check, &error);
     rmdir(check->directory);
     rmdir(check->warnings_directory);
     if (result && stop > 0)

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -104,24 +105,32 @@ static void remove_old_runs(const char *parent, const char *prefix)
     free(runs);
 }
 
-/* Returns an unused path that is named after the current time and `name`. The time has no colons, because
- * some CI services refuse them. */
-char *artifacts_directory(const char *state, const char *prefix, const char *name, const char *parent)
+/* The time in the name has no colons, because some CI services refuse them. */
+int artifacts_create_directory(const char *state, const char *prefix, const char *name, const char *parent,
+                               char **directory, struct hive_error *error)
 {
     char when[32];
     struct tm utc;
     const time_t now = hive_clock_unix_ms() / 1000;
     strftime(when, sizeof when, "%FT%H%M%SZ", gmtime_r(&now, &utc));
-    char *runs = hive_format("%s-runs", state);
+    char *runs = parent ? hive_strdup(parent) : hive_format("%s-runs", state);
     if (!parent)
         remove_old_runs(runs, prefix);
-    char *directory = hive_format("%s/%s%s-%s", parent ? parent : runs, prefix, when, name);
-    for (int number = 2; access(directory, F_OK) == 0; number++) { /* a named cluster, in the same second */
-        free(directory);
-        directory = hive_format("%s/%s%s-%s.%d", parent ? parent : runs, prefix, when, name, number);
+    /* An error is left to the last call, since this one also refuses a shared folder such as /tmp. */
+    hive_file_make_directories(runs, 0700, NULL);
+    /* Runs can have the same name in the same second: a named cluster, or checks in containers, whose pids
+     * are equal. Only one of them succeeds in creating a directory. */
+    *directory = hive_format("%s/%s%s-%s", runs, prefix, when, name);
+    for (int number = 2; mkdir(*directory, 0700) < 0 && errno == EEXIST; number++) {
+        free(*directory);
+        *directory = hive_format("%s/%s%s-%s.%d", runs, prefix, when, name, number);
     }
     free(runs);
-    return directory;
+    /* This checks the owners along the path, and reports why the directory could not be created. */
+    int result = hive_file_make_directories(*directory, 0700, error);
+    if (result)
+        rmdir(*directory);
+    return result;
 }
 
 static void print_place(const char *directory, int64_t seed)
@@ -146,9 +155,9 @@ void artifacts_keep(struct artifacts *artifacts, const struct hive_cluster_file 
     struct hive_error error;
     char *state = hive_memdup(cluster_file->directory,
                               (size_t)(strrchr(cluster_file->directory, '/') - cluster_file->directory));
-    char *directory = artifacts_directory(state, "", cluster_file->name, parent);
+    char *directory;
+    int result = artifacts_create_directory(state, "", cluster_file->name, parent, &directory, &error);
     free(state);
-    int result = hive_file_make_directories(directory, 0700, &error);
     artifacts_hold(artifacts, cluster_file);
     if (!result && seed >= 0)
         result = write_seed(seed, directory, &error);

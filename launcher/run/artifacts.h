@@ -23,10 +23,13 @@ void artifacts_hold(struct artifacts *artifacts, const struct hive_cluster_file 
 void artifacts_keep(struct artifacts *artifacts, const struct hive_cluster_file *cluster_file,
                     const char *parent, int64_t seed);
 
-/* Returns an unused path for the files of the run `name`. The path is in `parent`. If that is NULL, it is in
- * a directory beside `state`, from which the oldest runs are removed. The last part of the path begins with
- * `prefix`, and runs with different prefixes are counted separately. The caller frees the path. */
-char *artifacts_directory(const char *state, const char *prefix, const char *name, const char *parent);
+/* Creates a directory for the files of the run `name`, which no other run gets while it exists. It is in
+ * `parent`. If that is NULL, it is in a directory beside `state`, from which the oldest runs are removed. Its
+ * name has `prefix`, the time and `name`, and runs with different prefixes are counted separately. Sets
+ * `*directory` to its path, which the caller frees, also after a failure. Returns 0, or a negative errno and
+ * a message. */
+int artifacts_create_directory(const char *state, const char *prefix, const char *name, const char *parent,
+                               char **directory, struct hive_error *error);
 
 void artifacts_finish(struct artifacts *artifacts);
 

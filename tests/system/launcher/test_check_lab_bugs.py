@@ -129,7 +129,8 @@ def test_the_logs_of_a_warning_outlast_further_attempts(state, tmp_path):
     """The scenario cannot depose this leader, so it makes three attempts. The term falls only until a warning is kept."""
     use_go(state)
     package = write_lab(tmp_path, 2025, "return rf.Term, rf.role == leader", """
-        if kept, _ := os.ReadDir(os.Getenv("RUNS")); len(kept) == 1 && rf.role == follower && rf.last() == 2 {
+        runs, _ := os.ReadDir(os.Getenv("RUNS")) // the hidden directory comes first
+        if kept, _ := os.ReadDir(os.Getenv("RUNS") + "/" + runs[0].Name()); len(kept) == 0 && rf.role == follower && rf.last() == 2 {
             println("my own print")
             return 0, false
         }
