@@ -361,6 +361,16 @@ static void warn_of_left_out(const struct restore *restore)
     }
 }
 
+/* Prints the warnings of 'hive data'. An old drone that has joined after the backup was put back may have
+ * later files. A request that fails is reported, but changes no exit status. */
+static void warn_of_copies(const struct restore *restore)
+{
+    enum hive_exit ignored;
+    cJSON *list = cli_get_pages(&restore->cli, "/data?" CLI_PAGE, "copies", &ignored);
+    cli_data_warn_of_copies(list);
+    cJSON_Delete(list);
+}
+
 /* Lets the restored cluster create new data, releases all held tasks, and prints the result. New data is
  * confirmed even if the tasks stay held, so that `hive tasks release --all` completes the restore. */
 static enum hive_exit release(struct restore *restore)
@@ -371,6 +381,8 @@ static enum hive_exit release(struct restore *restore)
     cJSON_Delete(cli_call_json(&restore->cli, confirmation, NULL, &status));
     if (!status)
         status = restore_ports_check(&restore->cli, restore->group);
+    if (!status) /* This follows the check of the ports, which waits for an old drone to join. */
+        warn_of_copies(restore);
     cJSON *json = status ? NULL : cli_call_json(&restore->cli, call, NULL, &status);
     int64_t count = cli_number(json, "released");
     cJSON_Delete(json);

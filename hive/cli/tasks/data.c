@@ -81,17 +81,22 @@ static void append_all(cJSON *to, const cJSON *from)
     }
 }
 
+void cli_data_warn_of_copies(const cJSON *list)
+{
+    const cJSON *copy;
+    cJSON_ArrayForEach(copy, hive_json_find(list, "copies")) {
+        if (hive_json_has(copy, "advice") && !hive_json_has(copy, "dismissed"))
+            cli_notice("%s", text_of(copy, "advice"));
+    }
+}
+
 static enum hive_exit print_data(const cJSON *json)
 {
     cJSON *rows = cJSON_CreateArray();
     for (const cJSON *entries = json->child; entries; entries = entries->next)
         append_all(rows, entries);
     enum hive_exit result = cli_print_rows("data", CLI_TABLE_WITH_REASONS(columns), json, rows, add_row);
-    const cJSON *copy;
-    cJSON_ArrayForEach(copy, hive_json_find(json, "copies")) {
-        if (hive_json_has(copy, "advice") && !hive_json_has(copy, "dismissed"))
-            cli_notice("%s", text_of(copy, "advice"));
-    }
+    cli_data_warn_of_copies(json);
     cJSON_Delete(rows);
     return result;
 }

@@ -1,5 +1,5 @@
-/* The actions move, save, restore and discard of 'hive data'. The functions take their arguments from `cli`,
- * print their errors, and return the exit status. */
+/* The actions move, save, restore and discard of 'hive data', and the parts of that verb that others use. The
+ * actions take their arguments from `cli`, print their errors, and return the exit status. */
 #ifndef CLI_TASKS_DATA_TRANSFERS_H
 #define CLI_TASKS_DATA_TRANSFERS_H
 
@@ -10,6 +10,10 @@ int cli_data_save(const struct cli *cli, bool may_replace);
 int cli_data_restore(const struct cli *cli);
 /* Deletes a copy that is not the current one. `directory` selects among several copies, and may be empty. */
 int cli_data_discard(const struct cli *cli, const char *directory, bool is_forced);
+
+/* Prints the leader's advice on each old copy in `list`, an answer to GET /data, unless a user has knowingly
+ * replaced that copy. `list` may be NULL. */
+void cli_data_warn_of_copies(const cJSON *list);
 
 /* The arguments and results of saving or restoring one data directory, also for other verbs. */
 struct data_archive {

@@ -100,7 +100,8 @@ def test_a_drone_that_has_survived_keeps_its_newer_data(shop, start_cluster, tmp
     assert "no drone" in do(new, "restore", str(tmp_path / "backups"), status=6)
     new.add_drone("--allow=exec", "--label=disk=fast", f"--data-dir={shop.root}/data2")
     new.await_drones()
-    assert "kept db.1" in do(new, "restore", str(tmp_path / "backups"))
+    said = do(new, "restore", str(tmp_path / "backups"))
+    assert "kept db.1" in said and "a copy of" not in said
     shop.await_starts(3)
     assert (files / "table").exists()
 
@@ -116,7 +117,8 @@ def test_a_drone_from_an_older_disk_image_gets_the_data_of_the_backup(shop, star
     new = start_cluster(queens=1, queen_options=[f"--restore={tmp_path}/backups"])
     new.add_drone("--allow=exec", "--label=disk=fast", f"--data-dir={shop.root}/data2")
     new.await_drones()
-    assert "restored db.1" in do(new, "restore", str(tmp_path / "backups"))
+    said = do(new, "restore", str(tmp_path / "backups"))
+    assert "restored db.1" in said and "a copy of" not in said
     assert (files.parents[1] / new.request("GET", "/data/db.1").json()["directory"] / "files/table").exists()
 
 

@@ -7,6 +7,7 @@ import json
 import os
 import pathlib
 import re
+import shlex
 import shutil
 import socket
 import subprocess
@@ -100,6 +101,21 @@ class Machine:
         self.run(f"hive run --wait --name web --replicas 1 --publish http={PORT} -- {sys.executable} -m http.server '$PORT_http'")
         self.run(f"hive backup backups {WAIT}")
         await_(is_published, "the drone has the port")
+        queen.kill()
+        queen.wait()
+        return drone
+
+    def lose_queen_of_database(self):
+        """Backs up the application, adds a row, and kills the only queen. Returns the drone, which survives with that row."""
+        self.environment.update(HIVE_CONNECT="127.0.0.1:9000", HIVE_TOKEN="the-token-of-the-real-cluster")
+        queen = self.start("hive --queen --port 9000 --data-dir lost")
+        drone = self.start("hive --queen-host 127.0.0.1:9000 --port 9001 --allow exec --data-dir drone")
+        self.run(f"hive wait --drones 1 {WAIT}")
+        database = shlex.join([sys.executable, "-c", DATABASE, "$PORT_db"])
+        self.run(f"hive run --wait --name db --replicas 1 --data --publish db={PORT} -- {database}")
+        await_(lambda: order("before the backup"), "the database runs")
+        self.run(f"hive backup backups {WAIT}")
+        await_(lambda: order("after the backup"), "the database runs again")
         queen.kill()
         queen.wait()
         return drone
@@ -249,6 +265,38 @@ def test_an_old_drone_is_given_the_new_queen_during_the_restore(machine):
     drone.wait()
     machine.start("hive --queen-host 127.0.0.1:9010 --port 9001 --allow exec --data-dir drone")
     assert restore.wait(3 * PATIENCE_S) == 0, machine.errors()
+
+
+@pytest.mark.parametrize("is_repeated", [True, False], ids=["repeated", "waiting"])
+def test_a_restore_warns_of_the_newer_rows_of_a_drone_that_joins_late(machine, is_repeated):
+    """The backup goes to a fresh drone. The old one joins after the refusal, or while the restore waits for it."""
+    drone = machine.lose_queen_of_database()
+    machine.environment.update(HIVE_CONNECT="127.0.0.1:9010")
+    machine.start("hive --queen --port 9010 --data-dir new --restore backups")
+    machine.start("hive --queen-host 127.0.0.1:9010 --port 9002 --allow exec --data-dir fresh")
+    machine.run(f"hive wait --drones 1 {WAIT}")
+    restore = machine.start_restore(f"backups {WAIT} > results")
+    if is_repeated:
+        assert restore.wait(3 * PATIENCE_S) == 6 and "a copy of" not in machine.errors()
+    drone.kill()
+    drone.wait()
+    machine.start("hive --queen-host 127.0.0.1:9010 --port 9001 --allow exec --data-dir drone")
+    if is_repeated:
+        machine.run(f"hive wait --drones 2 {WAIT}")
+        restore = machine.start(f"hive restore backups {WAIT} > results 2> errors")
+    assert restore.wait(3 * PATIENCE_S) == 0, machine.errors()
+    assert re.fullmatch(r"(kept|restored) db.1 on .*\n2 tasks released\n", (machine.home / "results").read_text())
+    warning = await_(lambda: machine.run("hive data").stderr, "the old drone has reported its copy")
+    assert warning in machine.errors()
+    quiet, as_json = (machine.run(f"hive restore backups {WAIT} {option}") for option in ("--quiet", "--json"))
+    assert quiet.stderr == as_json.stderr == warning and not quiet.stdout
+    assert set(json.loads(as_json.stdout)) == {"backup", "restored", "kept", "released"}
+
+    await_(lambda: order("on the backup"), "the database runs on the backup")
+    machine.run(re.search("'(hive data adopt .*?)'", warning)[1])
+    await_(lambda: order("adopted") and "adopted" in machine.rows("drone"), "the database runs on the old drone")
+    assert "after the backup" in machine.rows("drone") and "on the backup" in machine.rows("fresh")
+    assert "a copy of" not in machine.run(f"hive restore backups {WAIT}").stderr, "the user has chosen"
 
 
 @on_both_versions
