@@ -132,14 +132,16 @@ static enum hive_exit await_change_over(struct check *check, const char *seen)
         if (status || (!check->has_conflict && check->own_count > first_count))
             return status;
     }
-    return cli_fail(
-        HIVE_EXIT_CONFLICT,
-        "the data is back, but no task was released, since another cluster was running here, and %s. The "
-        "restored programs could write to that cluster's services, and its clients to the restored ones. If "
-        "this is a drill, stop the restored cluster now, since commands that name no cluster may reach it, "
-        "and rehearse on another machine. After a real loss, restart any old drone here with the new "
-        "--queen-host, and repeat this command. 'hive tasks release --all' goes on regardless",
-        seen);
+    cli_fail(HIVE_EXIT_CONFLICT,
+             "the data is back, but no task was released, since another cluster was running here, and %s. "
+             "The restored programs could write to that cluster's services, and its clients to the restored "
+             "ones",
+             seen);
+    cli_notice("if this is a drill, stop the restored cluster now, since commands that name no cluster may "
+               "reach it, and rehearse on another machine");
+    cli_notice("after a real loss, restart any old drone here with the new --queen-host, and repeat this "
+               "command. 'hive tasks release --all' goes on regardless");
+    return HIVE_EXIT_CONFLICT;
 }
 
 enum hive_exit restore_ports_check(const struct cli *cli, uint64_t group)

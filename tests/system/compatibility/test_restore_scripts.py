@@ -179,8 +179,10 @@ def test_a_drill_leaves_the_real_database_and_its_port_alone(machine):
     machine.run(f"hive wait --drones 2 --cluster restored {WAIT} && launcher --name shop --detach")
     assert restore.wait(3 * PATIENCE_S) == 6
     assert "hive restart" not in machine.errors(), "the job would migrate the real database"
-    for words in f"a drone of another cluster had the port 127.0.0.1:{PORT}", "stop the restored cluster now", "--queen-host":
-        assert words in machine.errors()
+    reason, drill, loss = machine.errors().splitlines()[-3:]
+    assert f"a drone of another cluster had the port 127.0.0.1:{PORT}" in reason
+    assert drill.startswith("hive: if this is a drill, stop the restored cluster now") and "release" not in drill
+    assert loss.startswith("hive: after a real loss") and "--queen-host" in loss
     assert "held" in machine.states() and machine.states() <= {"held", "stopped", "succeeded"}
     await_(lambda: order("real order"), "the port is served again")
     assert "real order" in machine.rows("hive/shop") and "real order" not in machine.rows("hive/restored")
