@@ -1,6 +1,8 @@
 /* A program moves in one of two ways. Its task gets a new attempt on another drone, as after the loss of a
  * drone. Or a spare instance starts on another drone, and the instance that it replaces is stopped once the
- * spare is up. A spare of a newer revision is an update, and no move. */
+ * spare is up. A spare of a newer revision is an update, and no move.
+ *
+ * This code runs for each entry on the thread that runs Raft, so it must not walk a service's instances. */
 #include "scheduler/decision_log.h"
 
 #include <stdio.h>
@@ -9,62 +11,29 @@
 #include "scheduler/command_texts.h"
 #include "state/bytes.h"
 
-/* What the recorded events of a task say about its runs. */
-struct runs {
-    uint32_t attempt;
-    /* How often the present attempt, and the earlier ones, were reported as running. */
-    int present, earlier;
-    /* The drone of the last earlier run, or empty if the program has ended by itself since. The run of a
-     * pending task's last attempt is an earlier one. */
-    struct fsm_bytes former;
-};
-
-static void count_run(const struct fsm_task_event *event, void *context)
-{
-    struct runs *runs = context;
-    if (event->state == FSM_TASK_FAILED || event->state == FSM_TASK_SUCCEEDED) {
-        runs->former = (struct fsm_bytes){0};
-    } else if (event->state == FSM_TASK_RUNNING && event->attempt == runs->attempt) {
-        runs->present++;
-    } else if (event->state == FSM_TASK_RUNNING) {
-        runs->earlier++;
-        runs->former = event->drone;
-    }
-}
-
-static struct runs runs_of(const struct fsm_task *task)
-{
-    struct runs runs = {.attempt = task->attempt + (task->state == FSM_TASK_PENDING)};
-    fsm_task_each_event(task, count_run, &runs);
-    return runs;
-}
-
 struct rest_search {
-    struct fsm_bytes former;
-    bool is_draining, is_found;
+    uint64_t service;
+    bool is_found;
 };
 
-/* Looks for an instance that has to leave the former drone, or has left it and does not run yet. */
-static bool find_rest(const struct fsm_task *instance, void *context)
+static bool find_running(const struct fsm_task *task, void *context)
 {
     struct rest_search *search = context;
-    if (instance->state == FSM_TASK_RUNNING)
-        search->is_found = (instance->is_unreachable || search->is_draining) &&
-                           fsm_bytes_compare(fsm_bytes_of(instance->drone), search->former) == 0;
-    else if (instance->attempt > 0)
-        search->is_found = fsm_bytes_compare(runs_of(instance).former, search->former) == 0;
+    search->is_found = task->service == search->service && task->state == FSM_TASK_RUNNING;
     return !search->is_found;
 }
 
+/* Returns true if an instance of the service has to leave the drone at `former`, or has left it and does not
+ * run yet. Instances have to leave a drone that drains or is not registered any more. */
 static bool has_rest(const struct fsm *fsm, uint64_t service, struct fsm_bytes former)
 {
     char address[HIVE_ADDRESS_BYTES];
     struct fsm_drone drone;
+    struct rest_search search = {.service = service};
     snprintf(address, sizeof address, "%.*s", (int)former.size, former.data);
-    struct rest_search search = {.former = former,
-                                 .is_draining = fsm_drone_get(fsm, address, &drone) && drone.is_draining};
-    fsm_task_each_instance(fsm, service, find_rest, &search);
-    return search.is_found;
+    if (!fsm_drone_get(fsm, address, &drone) || drone.is_draining)
+        fsm_task_each_on_drone(fsm, address, find_running, &search);
+    return search.is_found || fsm_has_unready_instance(fsm, service, former);
 }
 
 /* Makes the decision a step of the move of `task` from the drone at `former`, if that is another drone. */
@@ -80,23 +49,18 @@ static void set_move(const struct fsm *fsm, const struct fsm_task *task, struct 
     command_drone_name(fsm, former, decision->former);
 }
 
-static bool is_spare_for(const struct fsm_task *spare, const struct fsm_task *old)
-{
-    return spare->replaces == old->number && spare->changed_index == old->changed_index;
-}
-
 static void take_assignment(const struct fsm *fsm, const struct fsm_task *task, struct decision *decision)
 {
-    struct runs runs = runs_of(task);
+    struct fsm_runs runs = fsm_task_runs(task);
     struct fsm_task old;
     bool is_new_spare = task->attempt == 1 && task->replaces && fsm_task_get(fsm, task->replaces, &old) &&
-                        is_spare_for(task, &old) && old.state == FSM_TASK_RUNNING;
+                        task->changed_index == old.changed_index && old.state == FSM_TASK_RUNNING;
     set_move(fsm, task, is_new_spare ? fsm_bytes_of(old.drone) : runs.former, DECISION_REASSIGNED, decision);
 }
 
 static void take_run(const struct fsm *fsm, const struct fsm_task *task, struct decision *decision)
 {
-    struct runs runs = runs_of(task);
+    struct fsm_runs runs = fsm_task_runs(task);
     struct fsm_task service;
     decision->kind = DECISION_RUNNING;
     if (runs.present != 1)
@@ -109,30 +73,15 @@ static void take_run(const struct fsm *fsm, const struct fsm_task *task, struct 
         set_move(fsm, task, runs.former, DECISION_MOVED, decision);
 }
 
-struct spare_search {
-    const struct fsm *fsm;
-    const struct fsm_task *old;
-    struct decision *decision;
-};
-
-static bool take_spare(const struct fsm_task *instance, void *context)
-{
-    const struct spare_search *search = context;
-    if (!is_spare_for(instance, search->old) || !fsm_task_is_ready(instance))
-        return true;
-    set_move(search->fsm, instance, fsm_bytes_of(search->old->drone), DECISION_MOVED, search->decision);
-    return false;
-}
-
-/* Completes a move if the instance that has stopped has a spare that runs. A service that is being stopped,
- * scaled down to nothing or updated has none, which saves a search for each of its instances. */
+/* Completes a move if the instance that has stopped has a ready spare, and no update has outdated the two. */
 static void take_stop(const struct fsm *fsm, const struct fsm_task *task, struct decision *decision)
 {
+    const struct fsm_task *spare = fsm_ready_spare(fsm, task);
     struct fsm_task service;
-    bool may_have_spare = task->service && fsm_task_get(fsm, task->service, &service) &&
-                          service.instances > 0 && service.changed_index == task->changed_index;
-    if (may_have_spare && task->state == FSM_TASK_STOPPED)
-        fsm_task_each_instance(fsm, task->service, take_spare, &(struct spare_search){fsm, task, decision});
+    bool is_current =
+        fsm_task_get(fsm, task->service, &service) && service.changed_index == task->changed_index;
+    if (spare && is_current && task->state == FSM_TASK_STOPPED)
+        set_move(fsm, spare, fsm_bytes_of(task->drone), DECISION_MOVED, decision);
 }
 
 static void take_report(const struct fsm *fsm, const struct fsm_command *command, const struct fsm_task *task,
@@ -154,28 +103,13 @@ static void take_report(const struct fsm *fsm, const struct fsm_command *command
     }
 }
 
-struct census {
-    uint32_t unfinished, ready;
-};
-
-/* Counts the instances up to the first one that is not ready. */
-static bool count_instance(const struct fsm_task *instance, void *context)
-{
-    struct census *census = context;
-    census->unfinished++;
-    census->ready += fsm_task_is_ready(instance);
-    return census->ready == census->unfinished;
-}
-
 /* Returns DECISION_SETTLED or DECISION_STOPPED if the service has just the instances that it should have, and
  * all of those are ready. Otherwise returns DECISION_OTHER. */
 static enum decision_kind state_of_service(const struct fsm *fsm, uint64_t number)
 {
     struct fsm_task service;
-    struct census census = {0};
     uint32_t wanted = fsm_task_get(fsm, number, &service) && !service.is_stopping ? service.replicas : 0;
-    fsm_task_each_instance(fsm, number, count_instance, &census);
-    if (census.unfinished != wanted || census.ready != wanted)
+    if (fsm_ready_instances(fsm, number) != wanted || fsm_has_unready_instance(fsm, number, FSM_ANY_DRONE))
         return DECISION_OTHER;
     return wanted ? DECISION_SETTLED : DECISION_STOPPED;
 }
@@ -184,7 +118,7 @@ static enum decision_kind state_of_service(const struct fsm *fsm, uint64_t numbe
 static enum decision_kind state_of_program(const struct fsm *fsm, const struct fsm_task *task)
 {
     if (task->state == FSM_TASK_PENDING)
-        return runs_of(task).former.size ? DECISION_WAITING : DECISION_OTHER;
+        return fsm_task_runs(task).former.size ? DECISION_WAITING : DECISION_OTHER;
     if (task->is_service || task->service)
         return state_of_service(fsm, task->is_service ? task->number : task->service);
     if (task->state == FSM_TASK_LOST)

@@ -161,6 +161,7 @@ void fsm_apply_decoded(struct fsm *fsm, uint64_t index, const struct fsm_command
     apply_once(fsm, index, command,
                command->idempotency_key.size > 0 ? fsm_command_fingerprint(encoded.data, encoded.size) : 0,
                result);
+    instances_end_changes(fsm->tasks);
     count_work(fsm, *command, result);
 }
 
@@ -190,6 +191,7 @@ void fsm_set_format(struct fsm *fsm, unsigned format)
         tasks_dismiss_failures(fsm);
     if (fsm->format < 7 && format >= 7)
         data_doubt_copies(fsm, 0);
+    instances_end_changes(fsm->tasks);
     fsm->format = format;
 }
 
@@ -307,6 +309,7 @@ void fsm_begin_at(struct fsm *fsm, uint64_t index, unsigned format)
         return;
     if (format >= 1) { /* else some members may not know held tasks */
         tasks_hold(fsm);
+        instances_end_changes(fsm->tasks);
         data_on_restored(fsm);
         data_doubt_copies(fsm, index);
         drones_clear(fsm);

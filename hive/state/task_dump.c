@@ -87,6 +87,7 @@ void task_row_save(struct fsm *fsm, struct task_row *row)
 {
     if (dump_lacks(&fsm->dump, &tasks_table, &row->dump))
         row_encode(row, fsm->dump.format, dump_saved(&fsm->dump));
+    instances_begin_change(fsm->tasks, row);
 }
 
 static size_t count_rows(const struct fsm *fsm)
@@ -292,6 +293,7 @@ static const char *add_unfinished(struct fsm *fsm, struct task_row *row)
     ++*task_count_of(&tasks->counts, row->task.state);
     if (!row->task.is_stopping)
         task_row_count_instance(fsm, row, 1);
+    instances_add(tasks, row);
     if (row->task.is_service || row->task.schedule)
         RB_INSERT(name_tree, &tasks->names, row);
     if (row->task.service)

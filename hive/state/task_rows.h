@@ -14,6 +14,16 @@ struct task_row {
     RB_ENTRY(task_row) by_name;
     /* The link in one of the lists `unfinished`, `texts` and `programs`. */
     TAILQ_ENTRY(task_row) link;
+    /* The link in `index`, and the row's key there: the instance that a ready spare replaces, and the former
+     * drone of an instance that is not running. Each is zero for other instances. */
+    RB_ENTRY(task_row) by_key;
+    uint64_t spare_for;
+    struct fsm_bytes former;
+    /* The link in `changed`, used only while `is_changed` is true. */
+    LIST_ENTRY(task_row) in_changed;
+    bool is_changed;
+    /* For a service, the number of its instances that are ready and not in `changed`. */
+    uint32_t ready_instances;
     /* The number of the last dump that has this row or does not need it; see struct dump. */
     uint64_t dump;
     /* The task's position among all tasks that ever finished, from 1, or 0 if it is unfinished. */
@@ -41,6 +51,9 @@ struct tasks {
     struct drone_tasks on_drones;
     struct instance_tree instances;
     struct name_tree names;
+    /* The index of instances.c, and the instances that have left it during the present entry. */
+    RB_HEAD(instance_index, task_row) index;
+    LIST_HEAD(, task_row) changed;
     /* The unfinished tasks, ordered by number. */
     struct task_list unfinished;
     uint64_t unfinished_bytes; /* the sum of task_row_bytes */
@@ -123,8 +136,18 @@ void task_schedule_add_run(struct fsm *fsm, uint64_t index, struct task_row *sch
 
 /* ---- task_dump.c ---- */
 
-/* Gives a running dump the old version of the row. It must be called before the row changes or is removed. */
+/* Gives a running dump the old version of the row, and calls instances_begin_change. It must be called before
+ * the row changes or is removed. */
 void task_row_save(struct fsm *fsm, struct task_row *row);
+
+/* ---- instances.c ---- */
+
+/* Counts and indexes a new or loaded row, if it is an unfinished instance. */
+void instances_add(struct tasks *tasks, struct task_row *row);
+/* Reverts instances_add for a row that is about to change, and puts the row into the list `changed`. */
+void instances_begin_change(struct tasks *tasks, struct task_row *row);
+/* Counts and indexes the changed rows again. Each public function that changes tasks must call it. */
+void instances_end_changes(struct tasks *tasks);
 
 /* ---- names.c ---- */
 

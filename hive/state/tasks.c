@@ -72,6 +72,8 @@ static void row_remove(struct tasks *tasks, struct task_row *row)
 {
     if (tasks->dump_next == row)
         tasks->dump_next = RB_NEXT(task_tree, , row);
+    if (row->is_changed) /* one entry can finish more instances than are kept */
+        LIST_REMOVE(row, in_changed);
     RB_REMOVE(task_tree, &tasks->rows, row);
     tasks->count--;
     row_destroy(row);
@@ -181,6 +183,26 @@ void fsm_task_each_event(const struct fsm_task *task,
     struct fsm_task_event event;
     while (events.left && get_event(&events, &event))
         visit(&event, context);
+}
+
+static void count_run(const struct fsm_task_event *event, void *context)
+{
+    struct fsm_runs *runs = context;
+    if (event->state == FSM_TASK_FAILED || event->state == FSM_TASK_SUCCEEDED) {
+        runs->former = (struct fsm_bytes){0};
+    } else if (event->state == FSM_TASK_RUNNING && event->attempt == runs->attempt) {
+        runs->present++;
+    } else if (event->state == FSM_TASK_RUNNING) {
+        runs->earlier++;
+        runs->former = event->drone;
+    }
+}
+
+struct fsm_runs fsm_task_runs(const struct fsm_task *task)
+{
+    struct fsm_runs runs = {.attempt = task->attempt + (task->state == FSM_TASK_PENDING)};
+    fsm_task_each_event(task, count_run, &runs);
+    return runs;
 }
 
 /* Records what has become of the present attempt. Called after the change, which has saved the row. */
@@ -355,6 +377,7 @@ void task_row_add(struct fsm *fsm, uint64_t index, const struct fsm_command *com
     ++*task_count_of(&tasks->counts, row->task.state);
     tasks->unfinished_bytes += task_row_bytes(row);
     task_row_count_instance(fsm, row, 1);
+    instances_add(tasks, row);
     result->task = index;
 }
 
@@ -512,17 +535,19 @@ static enum worth worth_of(const struct fsm_task *task, const struct fsm_task *s
 
 /* Stops instances of a service that has too many: those that are needed least, and the newest of them. From
  * format 4 on, this only stops all: otherwise, the leader chooses. */
-static void stop_surplus(struct fsm *fsm, const struct task_row *service, int64_t time_ms)
+static void stop_surplus(struct fsm *fsm, const struct fsm_task *service, int64_t time_ms)
 {
-    struct task_row *row, *before;
+    struct instance_tree *tree = &fsm->tasks->instances;
+    struct task_row *after =
+        RB_NFIND(instance_tree, tree, &(struct task_row){.task.service = service->number + 1});
 
     for (enum worth worth = WORTH_DOWN; worth < WORTHS; worth++) {
-        TAILQ_FOREACH_REVERSE_SAFE(row, &fsm->tasks->unfinished, task_list, link, before) {
-            if (service->task.instances <= service->task.replicas)
-                return;
-            if (row->task.service == service->task.number &&
-                worth_of(&row->task, &service->task, time_ms) == worth)
+        struct task_row *row = after ? RB_PREV(instance_tree, , after) : RB_MAX(instance_tree, tree);
+        while (row && row->task.service == service->number && service->instances > service->replicas) {
+            struct task_row *before = RB_PREV(instance_tree, , row);
+            if (worth_of(&row->task, service, time_ms) == worth)
                 task_row_stop(fsm, row, time_ms);
+            row = before;
         }
     }
 }
@@ -563,7 +588,7 @@ void tasks_stop(struct fsm *fsm, uint64_t index, const struct fsm_command *comma
         uint32_t replicas = row->task.replicas;
         set_state(fsm, row, row->task.state);
         row->task.replicas = 0;
-        stop_surplus(fsm, row, command->time_ms);
+        stop_surplus(fsm, &row->task, command->time_ms);
         row->task.replicas = replicas; /* for a restart */
     }
     struct task_row *run = task_schedule_find_run(fsm, &row->task);
@@ -619,7 +644,7 @@ void tasks_scale(struct fsm *fsm, uint64_t index, const struct fsm_command *comm
     set_state(fsm, row, row->task.state);
     row->task.replicas = command->replicas;
     if (fsm->format < 4 || !command->replicas)
-        stop_surplus(fsm, row, command->time_ms);
+        stop_surplus(fsm, &row->task, command->time_ms);
 }
 
 /* ---- restarts and drains ---- */
@@ -978,15 +1003,6 @@ bool fsm_task_is_on_drone(const struct fsm_task *task)
 bool fsm_task_is_ready(const struct fsm_task *task)
 {
     return task->state == FSM_TASK_RUNNING && !task->is_stopping && !task->is_moving && !task->is_unreachable;
-}
-
-uint32_t fsm_ready_instances(const struct fsm *fsm, uint64_t service)
-{
-    uint32_t count = 0;
-
-    for (struct task_row *row = NULL; (row = task_row_next_instance(fsm, service, row));)
-        count += fsm_task_is_ready(&row->task);
-    return count;
 }
 
 void fsm_task_each_instance(const struct fsm *fsm, uint64_t service,

@@ -204,6 +204,17 @@ struct fsm_task_event {
 void fsm_task_each_event(const struct fsm_task *task,
                          void (*visit)(const struct fsm_task_event *event, void *context), void *context);
 
+/* What the recorded events of a task say about its runs. */
+struct fsm_runs {
+    uint32_t attempt;
+    /* How often the present attempt, and the earlier ones, were reported as running. */
+    int present, earlier;
+    /* The drone of the last earlier run, or empty if the program has ended by itself since. The run of a
+     * pending task's last attempt is an earlier one. */
+    struct fsm_bytes former;
+};
+struct fsm_runs fsm_task_runs(const struct fsm_task *task);
+
 /* Returns true if the task is assigned or running. */
 bool fsm_task_is_on_drone(const struct fsm_task *task);
 /* Returns true if the task is a job of an application that has failed or is lost. From format 6 on, such a
@@ -253,7 +264,16 @@ void fsm_task_each_instance(const struct fsm *fsm, uint64_t service,
 /* Visits the tasks on the drone at `address` by ascending number, until `visit` returns false. */
 void fsm_task_each_on_drone(const struct fsm *fsm, const char *address,
                             bool (*visit)(const struct fsm_task *task, void *context), void *context);
+
+/* Returns the number of the service's ready instances. This function and the next two do not walk them. */
 uint32_t fsm_ready_instances(const struct fsm *fsm, uint64_t service);
+#define FSM_ANY_DRONE ((struct fsm_bytes){0})
+/* Returns true if the service has an unfinished instance that is not ready. Unless `former` is FSM_ANY_DRONE,
+ * an instance only counts if it is not running, and fsm_task_runs has that former drone for it. */
+bool fsm_has_unready_instance(const struct fsm *fsm, uint64_t service, struct fsm_bytes former);
+/* Returns the oldest ready instance that was started to replace `old` and has the same revision, or NULL. */
+const struct fsm_task *fsm_ready_spare(const struct fsm *fsm, const struct fsm_task *old);
+
 struct fsm_task_counts {
     /* The numbers of tasks that are in these states now. Schedules count as services. */
     uint64_t pending, assigned, running, held, services;
