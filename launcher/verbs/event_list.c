@@ -42,20 +42,6 @@ static void take_decisions(struct hive_http_response *response, void *context)
     hive_json_finish(decisions_answer_fields, &answer);
 }
 
-/* Sets the flag of each decision that ends a line. `is_last` has one for each decision. */
-static void find_lines(const struct decisions *decisions, bool *is_last)
-{
-    for (size_t i = 0; i < decisions->count; i++) {
-        const struct decision *decision = &decisions->items[i];
-        is_last[i] = decisions_is_news(decisions, decision, hive_clock_monotonic_ms() * 1000);
-        const struct decision *previous = decisions_previous_in_line(decisions, decision);
-        for (const struct decision *earlier = decisions->items; is_last[i] && earlier < decision; earlier++) {
-            if (earlier == previous || decision_outdates(decision, earlier))
-                is_last[earlier - decisions->items] = false;
-        }
-    }
-}
-
 static void print_line(int64_t time_us, const char *text)
 {
     char time[HIVE_CLOCK_TEXT_BYTES];
@@ -106,7 +92,7 @@ void event_list_print(const struct verb *verb, const struct hive_story *story)
     if (hive_system_has(hive_system_of(&verb->cluster_file), SYSTEM_TASKS))
         cluster_status_ask_queens(&verb->cluster_file, "/decisions", take_decisions, &decisions);
     bool *is_last = hive_calloc(decisions.count + 1, sizeof *is_last);
-    find_lines(&decisions, is_last);
+    decisions_find_lines(&decisions, hive_clock_monotonic_ms() * 1000, is_last);
     const struct hive_event *event = story->items;
     for (size_t i = 0; i < decisions.count; i++) {
         if (!is_last[i])

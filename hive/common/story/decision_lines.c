@@ -163,3 +163,16 @@ const struct decision *decisions_previous_in_line(const struct decisions *decisi
     }
     return NULL;
 }
+
+void decisions_find_lines(const struct decisions *decisions, int64_t now_us, bool *is_last)
+{
+    for (size_t i = 0; i < decisions->count; i++) {
+        const struct decision *decision = &decisions->items[i];
+        is_last[i] = decisions_is_news(decisions, decision, now_us);
+        const struct decision *previous = decisions_previous_in_line(decisions, decision);
+        for (const struct decision *earlier = decisions->items; is_last[i] && earlier < decision; earlier++) {
+            if (earlier == previous || decision_outdates(decision, earlier))
+                is_last[earlier - decisions->items] = false;
+        }
+    }
+}

@@ -120,6 +120,10 @@ bool decision_outdates(const struct decision *later, const struct decision *earl
 const struct decision *decisions_previous_in_line(const struct decisions *decisions,
                                                   const struct decision *decision);
 
+/* Sets the flag of each decision that ends a line at the time `now_us`. `is_last` has one for each
+ * decision. */
+void decisions_find_lines(const struct decisions *decisions, int64_t now_us, bool *is_last);
+
 /* ---- decision_sentences.c ---- */
 
 /* In a sentence about several jobs, this text begins the last part, which names the other jobs. */

@@ -122,22 +122,15 @@ static void happen(enum hive_event_kind kind, const char *node, const char *peer
     hive_story_add(&story, &event);
 }
 
-static bool replaces(const struct decision *later, const struct decision *earlier)
-{
-    return decisions_is_news(&decisions, later, now_ms * 1000) &&
-           (decisions_previous_in_line(&decisions, later) == earlier || decision_outdates(later, earlier));
-}
-
 /* Returns the lines after the decision with the index `after`, each with its line end. */
 static const char *lines_after(uint64_t after)
 {
     static char lines[2048];
+    bool is_last[DECISIONS_KEPT];
+    decisions_find_lines(&decisions, now_ms * 1000, is_last);
     lines[0] = '\0';
     for (const struct decision *one = decisions.items; one < decisions.items + decisions.count; one++) {
-        bool is_last = decisions_is_news(&decisions, one, now_ms * 1000) && one->index > after;
-        for (const struct decision *later = one + 1; later < decisions.items + decisions.count; later++)
-            is_last &= !is_last || !replaces(later, one);
-        if (!is_last)
+        if (!is_last[one - decisions.items] || one->index <= after)
             continue;
         size_t used = strlen(lines);
         decisions_describe(&decisions, one, &story, lines + used, sizeof lines - used - 1);
