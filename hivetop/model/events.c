@@ -178,14 +178,13 @@ static bool are_all_given_up(const struct decisions *decisions, const struct dec
 void events_add_from_decision(struct events *events, const struct decisions *decisions,
                               const struct decision *decision, enum event_level level, const char *text)
 {
-    const struct decision *previous = decisions_previous_in_line(decisions, decision);
-    for (size_t i = events->count; i-- > 0;) {
+    struct new_line line = {decision, .previous = decisions_previous_in_line(decisions, decision)};
+    for (size_t i = 0; i < events->count;) {
         const struct decision *earlier = decisions_find(decisions, events->items[i].decision);
-        if (!earlier)
-            continue;
-        if (earlier == previous || decision_outdates(decision, earlier) ||
-            are_all_given_up(decisions, earlier))
+        if (earlier && (new_line_replaces(&line, earlier) || are_all_given_up(decisions, earlier)))
             remove_at(events, i);
+        else
+            i++;
     }
     struct event *event = insert(events, decision->time_us);
     if (!event)

@@ -66,18 +66,6 @@ static bool may_wrap(const struct view *view, const struct event *event, struct 
     return area.row == view->panels.cluster.row || (decision && decision->kind == DECISION_REASSIGNED);
 }
 
-/* Draws an event's text, and returns its rows. A line that is too long first loses its earlier jobs. */
-static int draw_text(struct cells *cells, struct area area, bool wraps, enum style style, char *text)
-{
-    if (wraps && area.rows > 1)
-        return view_paragraph(cells, area, 0, "", 0, style, text);
-    char *earlier_jobs = strstr(text, DECISION_EARLIER_JOBS);
-    if (earlier_jobs && cells_width(text) >= area.columns)
-        *earlier_jobs = '\0';
-    cells_put(cells, area.column + 1, area.row, area.columns - 1, style, text);
-    return 1;
-}
-
 void view_events(const struct view *view, struct cells *cells, struct area area)
 {
     const struct ui *ui = view->ui;
@@ -110,7 +98,11 @@ void view_events(const struct view *view, struct cells *cells, struct area area)
         if (event->kind != EVENT_NOTE && event->level != EVENT_BAD)
             style = STYLE_NORMAL;
         struct area rest = {area.column + width + 3, row, area.columns - width - 3, end - row};
-        int rows = draw_text(cells, rest, may_wrap(view, event, area), style, text);
+        int rows = 1;
+        if (may_wrap(view, event, area) && rest.rows > 1)
+            rows = view_paragraph(cells, rest, 0, "", 0, style, text);
+        else
+            cells_put(cells, rest.column + 1, row, rest.columns - 1, style, text);
         if (i == selected && view_is_focused(view, UI_PANEL_EVENTS)) {
             cells_put(cells, area.column, row, 1, STYLE_NORMAL, ">");
             cells_mark(cells, area.column, row, area.columns);

@@ -3,7 +3,10 @@
  * Three rules keep the lines few. A decision that continues a line replaces that line, so a service has one
  * line for its start and two for a move, however many instances it has. A line about a passing state, such as
  * waiting, is dropped when that state is over. And that a program runs is only news after a line that has
- * left this in doubt; in a crash loop, the attempt must also have lasted. */
+ * left this in doubt; in a crash loop, the attempt must also have lasted.
+ *
+ * Jobs that end together share a line, which names only the last one. The others lose their lines to it,
+ * except a job for which that would make an older, contrary line the last one. */
 #include <string.h>
 
 #include "story/decisions.h"
@@ -19,6 +22,11 @@
 static bool has_ended_by_itself(const struct decision *decision)
 {
     return decision->kind == DECISION_FAILED || decision->kind == DECISION_EXITED;
+}
+
+static bool is_end_of_job(const struct decision *decision)
+{
+    return !decision->service && (has_ended_by_itself(decision) || decision->kind >= DECISION_STOPPED);
 }
 
 static bool is_recovery(const struct decision *decision)
@@ -56,6 +64,20 @@ static const struct decision *open_doubt(const struct decisions *decisions, cons
     return NULL;
 }
 
+/* Returns true if the program of `end` is in a crash loop: it has ended by itself, its line has earlier ends,
+ * and not only other jobs have ended in this way. */
+static bool is_crash_loop(const struct decisions *decisions, const struct decision *end)
+{
+    if (!has_ended_by_itself(end) || !decisions_previous_in_line(decisions, end))
+        return false;
+    for (const struct decision *earlier = end; earlier > decisions->items;) {
+        earlier--;
+        if (earlier->kind == end->kind && decision_is_of_same_program(end, earlier))
+            return end->time_us - earlier->time_us <= OF_SERVICE_US;
+    }
+    return false;
+}
+
 /* Returns true if the probation of `run` is over, and nothing else has happened to the program during it. */
 static bool has_lasted(const struct decisions *decisions, const struct decision *run, int64_t now_us)
 {
@@ -79,13 +101,14 @@ bool decisions_is_news(const struct decisions *decisions, const struct decision 
     if (!is_recovery(decision))
         return decision->kind >= DECISION_STARTED;
     const struct decision *doubt = open_doubt(decisions, decision);
-    if (doubt && has_ended_by_itself(doubt) && decisions_previous_in_line(decisions, doubt))
+    if (doubt && is_crash_loop(decisions, doubt))
         return has_lasted(decisions, decision, now_us);
     /* If a spare runs, the line follows when the old instance has stopped. */
     return doubt && !(doubt->kind == DECISION_REASSIGNED && decision->is_unsettled);
 }
 
-bool decision_outdates(const struct decision *later, const struct decision *earlier)
+/* Returns true if the line of `later` repeats that of `earlier`, or ends its passing state. */
+static bool outdates(const struct decision *later, const struct decision *earlier)
 {
     if (!earlier->task || !decision_is_of_same_program(later, earlier))
         return false;
@@ -93,6 +116,8 @@ bool decision_outdates(const struct decision *later, const struct decision *earl
         return later->kind >= DECISION_WAITING && strcmp(later->drone, earlier->drone) == 0;
     if (earlier->kind == DECISION_WAITING)
         return later->task == earlier->task || !later->is_unsettled;
+    if (is_end_of_job(earlier))
+        return later->kind == earlier->kind && later->time_us - earlier->time_us <= OF_JOBS_US;
     if (!is_recovery(earlier) || later->time_us - earlier->time_us > OF_SERVICE_US)
         return false;
     return has_ended_by_itself(later) || is_recovery(later) || later->kind == DECISION_SUCCEEDED;
@@ -142,7 +167,6 @@ static bool is_same_move(const struct decision *earlier, const struct decision *
 const struct decision *decisions_previous_in_line(const struct decisions *decisions,
                                                   const struct decision *decision)
 {
-    bool is_end = has_ended_by_itself(decision) || decision->kind >= DECISION_STOPPED;
     /* The instances that run again after the same doubt share a line. */
     const struct decision *doubt = is_recovery(decision) ? open_doubt(decisions, decision) : NULL;
     for (const struct decision *earlier = decision; earlier > decisions->items && earlier != doubt;) {
@@ -150,7 +174,7 @@ const struct decision *decisions_previous_in_line(const struct decisions *decisi
         int64_t pause_us = decision->time_us - earlier->time_us;
         if (earlier->kind != decision->kind || (decision->task_count && !earlier->task_count))
             continue;
-        if (is_end && !decision->service && !earlier->service && pause_us <= OF_JOBS_US)
+        if (is_end_of_job(decision) && is_end_of_job(earlier) && pause_us <= OF_JOBS_US)
             return earlier;
         /* Scripts get an event for each failed run of a schedule, so the same name is not enough here. */
         if (decision->service ? earlier->service != decision->service : earlier->task != decision->task)
@@ -164,15 +188,30 @@ const struct decision *decisions_previous_in_line(const struct decisions *decisi
     return NULL;
 }
 
+/* ---- which lines stay ---- */
+
+bool new_line_replaces(struct new_line *line, const struct decision *earlier)
+{
+    const struct decision *previous = line->previous;
+    if (outdates(line->last, earlier))
+        return true;
+    if (!previous || !decision_is_of_same_program(previous, earlier))
+        return false;
+    if (earlier == previous)
+        return !line->is_previous_a_correction || decision_is_of_same_program(previous, line->last);
+    line->is_previous_a_correction = earlier->kind != previous->kind;
+    return false;
+}
+
 void decisions_find_lines(const struct decisions *decisions, int64_t now_us, bool *is_last)
 {
     for (size_t i = 0; i < decisions->count; i++) {
         const struct decision *decision = &decisions->items[i];
+        struct new_line line = {decision, .previous = decisions_previous_in_line(decisions, decision)};
         is_last[i] = decisions_is_news(decisions, decision, now_us);
-        const struct decision *previous = decisions_previous_in_line(decisions, decision);
-        for (const struct decision *earlier = decisions->items; is_last[i] && earlier < decision; earlier++) {
-            if (earlier == previous || decision_outdates(decision, earlier))
-                is_last[earlier - decisions->items] = false;
+        for (size_t k = 0; is_last[i] && k < i; k++) {
+            if (is_last[k] && new_line_replaces(&line, &decisions->items[k]))
+                is_last[k] = false;
         }
     }
 }

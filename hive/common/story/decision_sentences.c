@@ -8,7 +8,7 @@
 #include "story/decisions.h"
 #include "story/story.h"
 
-/* ---- lists of names ---- */
+/* ---- lists of drones ---- */
 
 #define NAME_LIST_MOST 4 /* a longer list is shortened */
 
@@ -32,8 +32,8 @@ static void name_list_add(struct name_list *names, const char *name)
     names->items[at] = name;
 }
 
-/* Appends "d1", "d1, d2 and d3" or, if `others` is "other drones", "d1, d2, d3 and other drones". */
-static void name_list_append(struct hive_buffer *text, const struct name_list *names, const char *others)
+/* Appends "d1", "d1, d2 and d3" or "d1, d2, d3 and other drones". */
+static void append_drones(struct hive_buffer *text, const struct name_list *names)
 {
     bool has_more = names->count > NAME_LIST_MOST;
     int count = has_more ? NAME_LIST_MOST : names->count;
@@ -41,7 +41,7 @@ static void name_list_append(struct hive_buffer *text, const struct name_list *n
         bool is_last = i == count - 1;
         if (i > 0)
             hive_buffer_append_text(text, is_last ? " and " : ", ");
-        hive_buffer_append_text(text, is_last && has_more ? others : names->items[i]);
+        hive_buffer_append_text(text, is_last && has_more ? "other drones" : names->items[i]);
     }
 }
 
@@ -132,7 +132,8 @@ static void append_cause(struct hive_buffer *text, const struct decisions *decis
 struct line {
     const struct decision *first, *last;
     char name[DECISION_NAME_BYTES];
-    struct name_list drones, formers, other_jobs;
+    struct name_list drones, formers;
+    bool has_other_jobs;
 };
 
 static struct line line_of(const struct decisions *decisions, const struct decision *last)
@@ -149,15 +150,9 @@ static struct line line_of(const struct decisions *decisions, const struct decis
         line.first = part;
         name_list_add(&line.drones, part->drone);
         name_list_add(&line.formers, part->former);
-        if (!decision_is_of_same_program(last, part))
-            name_list_add(&line.other_jobs, part->name);
+        line.has_other_jobs |= !decision_is_of_same_program(last, part);
     }
     return line;
-}
-
-static void append_drones(struct hive_buffer *text, const struct name_list *names)
-{
-    name_list_append(text, names, "other drones");
 }
 
 static void describe_assignment(struct hive_buffer *text, const struct line *line,
@@ -208,7 +203,7 @@ static void describe_end(struct hive_buffer *text, const struct line *line)
         [DECISION_SUCCEEDED] = {"has succeeded", "has succeeded", "have succeeded"},
     };
     const struct decision *last = line->last;
-    if (line->other_jobs.count)
+    if (line->has_other_jobs)
         hive_buffer_format(text, "several jobs %s, last %s", words[last->kind].of_jobs, line->name);
     else if (line->first != last)
         hive_buffer_format(text, "%s %s", line->name, words[last->kind].repeated);
@@ -217,10 +212,6 @@ static void describe_end(struct hive_buffer *text, const struct line *line)
     if (last->kind != DECISION_STOPPED)
         hive_buffer_format(text, " on %s", last->drone);
     append_result(text, last);
-    if (line->other_jobs.count) {
-        hive_buffer_append_text(text, DECISION_EARLIER_JOBS);
-        name_list_append(text, &line->other_jobs, "others");
-    }
 }
 
 void decisions_describe(const struct decisions *decisions, const struct decision *decision,

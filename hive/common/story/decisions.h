@@ -112,22 +112,27 @@ bool decision_is_of_same_program(const struct decision *one, const struct decisi
 const struct decision *decisions_last_about_drone(const struct decisions *decisions,
                                                   const struct decision *end, const char *drone);
 
-/* Returns true if the line of `earlier` describes a passing state, and the line of `later` ends that state.
- * The earlier line is then dropped. */
-bool decision_outdates(const struct decision *later, const struct decision *earlier);
-
-/* Returns the earlier decision of the list whose line `decision` takes over, or NULL if it begins a line. */
+/* Returns the earlier decision of the list whose line `decision` continues, or NULL if it begins a line. */
 const struct decision *decisions_previous_in_line(const struct decisions *decisions,
                                                   const struct decision *decision);
+
+/* A line that is being added to a list of lines. */
+struct new_line {
+    /* The decision that ends the line, and its result of decisions_previous_in_line. */
+    const struct decision *last, *previous;
+    /* Starts as false. The line of `previous` corrects the line about its program that comes before it. */
+    bool is_previous_a_correction;
+};
+
+/* Returns true if the line that ends with `earlier` is dropped for the new line. Call this for each line of
+ * the list, the oldest first. */
+bool new_line_replaces(struct new_line *line, const struct decision *earlier);
 
 /* Sets the flag of each decision that ends a line at the time `now_us`. `is_last` has one for each
  * decision. */
 void decisions_find_lines(const struct decisions *decisions, int64_t now_us, bool *is_last);
 
 /* ---- decision_sentences.c ---- */
-
-/* In a sentence about several jobs, this text begins the last part, which names the other jobs. */
-#define DECISION_EARLIER_JOBS "; earlier "
 
 /* Writes the sentence of the line that ends with `decision`. The story names the leader and the fault that
  * came before, and must be on the same clock as the decisions. */

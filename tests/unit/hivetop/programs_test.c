@@ -169,11 +169,10 @@ TEST(the_tasks_keep_their_place_until_a_move_needs_the_room)
     }
 }
 
-TEST(the_earlier_jobs_of_a_line_are_named_only_where_they_fit)
+TEST(a_long_line_is_cut_only_at_the_edge_of_the_panel)
 {
-    model_take_event(&scene->model, EVENT_BAD, "several jobs have failed, last a; earlier %060d", 0);
-    assert_null(strstr(screen_text(scene, 80, 24, false), "earlier"));
-    assert_shows_at(scene, 119, 24, "last a; earlier 000");
+    model_take_event(&scene->model, EVENT_INFO, "slow now; earlier it took %060d", 0);
+    assert_shows(scene, "slow now; earlier it took");
 }
 
 TEST(the_programs_of_lost_drones_are_unreachable_until_the_last_one_is_given_up)

@@ -276,8 +276,7 @@ TEST(jobs_that_succeed_leave_nothing_and_those_that_fail_share_a_line)
     for (int i = 0; i < 1000; i++)
         report(run_on(create(i % 2 ? "odd" : "even", 0), "d2"), "d2", FSM_TASK_FAILED);
     assert_in_range(decisions.count, DECISIONS_KEPT * 3 / 4, DECISIONS_KEPT);
-    assert_string_equal(lines_after(0),
-                        "several jobs have failed, last odd on d2 with exit code 3; earlier even\n");
+    assert_string_equal(lines_after(0), "several jobs have failed, last odd on d2 with exit code 3\n");
 }
 
 TEST(a_service_runs_in_part_until_its_last_instance_runs_again)
