@@ -55,9 +55,6 @@ struct live {
     struct cells shown;
     int last_key;
     int64_t last_key_ms;
-    /* More input followed the last key at once. This is only checked where it matters, since it takes
-     * time. */
-    bool is_followed;
     /* The last click that opened a question. */
     int click_column, click_row;
     int64_t click_ms;
@@ -167,26 +164,24 @@ static unsigned take_mouse(struct live *live)
 }
 
 /* Returns true if the key must be ignored because it would answer a question, but was not pressed on purpose.
- * The question stays open. */
-static bool is_accident(struct live *live, int key)
+ * The question stays open. A prompt keeps all keys, since text may be typed ahead. */
+static bool is_accident(struct live *live, int key, bool is_followed)
 {
     struct ui *ui = &live->app->ui;
     int64_t now_ms = hive_clock_monotonic_ms();
     bool is_repeated = key == live->last_key && now_ms - live->last_key_ms < REPEAT_MS;
     live->last_key = key;
     live->last_key_ms = now_ms;
-    bool is_question = ui->top->screen->kind != SCREEN_PROMPT;
-    if (ui->top->is_unseen && is_question)
-        return true;
-    if (!input_is_answer(ui, key) ||
-        !(ui->top->is_unseen || (is_repeated && is_question) || live->is_followed))
+    if (ui->top->screen->kind == SCREEN_PROMPT)
         return false;
-    while (is_question && screen_key() != KEYS_NONE)
+    if (ui->top->is_unseen)
+        return true;
+    if (!input_is_answer(ui, key) || !(is_repeated || is_followed))
+        return false;
+    while (screen_key() != KEYS_NONE)
         continue;
     live->last_key = KEYS_NONE;
-    ui->top->line_end = strlen(ui->top->text);
-    ui_set_status(ui, playback_model(&live->app->playback), EVENT_WARNING,
-                  "too many keys at once: press the last one again");
+    ui_set_status(ui, playback_model(&live->app->playback), EVENT_WARNING, INPUT_TOO_FAST);
     return true;
 }
 
@@ -269,23 +264,13 @@ static void take_key(struct live *live, int key)
     model_set_time(&app->model, hive_clock_monotonic_ms(), hive_clock_unix_ms());
     live->is_urgent = true;
     live->status_until_ms = 0;
-    struct layer *top = app->ui.top;
-    bool is_tab = key == KEYS_TAB && top->screen->keeps_blanks, was_followed = live->is_followed;
-    bool is_after_line = top->line_end && top->line_end == strlen(top->text) && key < KEYS_UP;
-    live->is_followed =
-        (is_tab || is_after_line || input_is_answer(&app->ui, key)) && screen_has_input(ALONE_MS);
-    if (is_after_line && !was_followed &&
-        !live->is_followed) /* a key that comes alone is typed, not pasted */
-        top->line_end = 0;
-    if (is_accident(live, key))
+    bool is_followed = input_needs_pace(&app->ui, key) && screen_has_input(ALONE_MS);
+    if (is_accident(live, key, is_followed))
         return;
     const struct model *shown = playback_model(&app->playback);
-    /* A tab that more input follows at once is part of a paste that the terminal has not marked. */
-    if (is_tab && live->is_followed)
-        input_paste(&app->ui, shown, "\t");
     unsigned reactions = key == KEYS_MOUSE   ? take_mouse(live)
                          : key == KEYS_PASTE ? input_paste(&app->ui, shown, screen_pasted())
-                                             : input_key(&app->ui, shown, key);
+                                             : input_paced_key(&app->ui, shown, key, is_followed);
     if (reactions & REACTION_QUIT)
         live->is_over = true;
     if (reactions & REACTION_ACT) {

@@ -3,28 +3,44 @@
  *
  * A field holds one line of limited length, so it cannot hold everything that is pasted. That does no harm to
  * a search or a note. But if the text must be exact (`is_exact`), the field records why the text differs
- * from the input (`flaw`), and refuses Enter until the user has erased the text. */
+ * from the input (`flaw`), and refuses Enter until the user has erased what differs.
+ *
+ * Pastes count as one until the user types a key. They have several lines if text follows a line end that
+ * follows text. A terminal that does not mark pastes sends a line end as Enter. Only after such an Enter does
+ * the pace of the keys decide whether they are pasted. */
 #include "ui/input.h"
 
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "base/text.h"
+#include "terminal/cells.h"
 #include "terminal/line_editor.h"
 #include "ui/keys.h"
 
 #define SEVERAL_LINES "has several lines"
 #define TOO_LONG      "is too long"
 #define UNPRINTABLE   "has control characters or invalid bytes"
+#define INVALID_TEXT  "\ufffd" /* KEYS_INVALID */
 
 /* Returns why Enter refuses the text, or NULL if it does not. */
 static const char *find_flaw(const struct layer *layer)
 {
     if (!layer->screen->is_exact)
         return NULL;
-    return layer->line_end && strlen(layer->text) > layer->line_end ? SEVERAL_LINES : layer->flaw;
+    return layer->has_invalid_bytes ? UNPRINTABLE : layer->flaw;
 }
 
-/* Applies a key to the field. Returns LINE_NOT_MINE if the screen has no field. */
+/* Records a flaw of the text that is about to be inserted. */
+static void add_flaw(struct layer *layer, const char *flaw)
+{
+    if (!layer->flaw)
+        memcpy(layer->intact, layer->text, sizeof layer->intact);
+    layer->flaw = flaw;
+}
+
+/* Applies a typed key to the field. Returns LINE_NOT_MINE if the screen has no field. */
 static enum line_result edit_field(struct layer *layer, int key)
 {
     if (!layer->screen->text_bytes)
@@ -32,41 +48,63 @@ static enum line_result edit_field(struct layer *layer, int key)
     if (find_flaw(layer) && key == KEYS_CONTROL_U) /* the part behind the cursor has to go, too */
         layer->behind = 0;
     enum line_result result = line_key(layer->text, layer->screen->text_bytes, &layer->behind, key);
+    if (result == LINE_NOT_MINE)
+        return result;
+    layer->paste = PASTE_NONE;
+    if (strncmp(layer->text, layer->intact, strlen(layer->text)) == 0) {
+        layer->flaw = NULL;
+        layer->intact[0] = '\0';
+    }
     if (result == LINE_FULL)
         layer->flaw = TOO_LONG;
-    if (key == KEYS_INVALID)
-        layer->flaw = UNPRINTABLE;
-    if (result != LINE_NOT_MINE && strlen(layer->text) <= layer->line_end)
-        layer->line_end = 0;
-    if (!layer->text[0])
-        layer->flaw = NULL;
+    layer->has_invalid_bytes |= key == KEYS_INVALID;
+    layer->has_invalid_bytes &= strstr(layer->text, INVALID_TEXT) != NULL;
     return result;
 }
 
-/* Inserts pasted text at the cursor, without the line ends around it. Most fields also omit the blanks around
- * the text. Control characters become blanks, but an exact field keeps tabs. */
-static void paste_into_field(struct layer *layer, const char *text)
+/* Inserts a pasted line at the cursor. Most fields omit the blanks around it. Control characters become
+ * blanks, but an exact field keeps tabs. */
+static void insert_line(struct layer *layer, char *line)
 {
-    const char *margin = layer->screen->keeps_blanks ? "\r" : "\r\t ";
-    const char *start = text + strspn(text, layer->text[0] && layer->screen->keeps_blanks ? "" : margin);
-    char line[KEYBOARD_PASTE_BYTES];
-    snprintf(line, sizeof line, "%s", start);
-    for (size_t end = strlen(line); end > 0 && strchr(margin, line[end - 1]); end--)
-        line[end - 1] = '\0';
+    if (!layer->screen->keeps_blanks)
+        line = hive_text_trim(line);
     for (char *at = line; *at; at++) {
         bool is_control = (unsigned char)*at < ' ' || *at == KEYS_BACKSPACE;
         if (!is_control || (*at == '\t' && layer->screen->is_exact))
             continue;
-        layer->flaw = *at == '\r' ? SEVERAL_LINES : UNPRINTABLE;
+        add_flaw(layer, UNPRINTABLE);
         *at = ' ';
     }
-    if (strstr(line, "\ufffd")) /* KEYS_INVALID */
-        layer->flaw = UNPRINTABLE;
-    bool is_inserted = line_insert(layer->text, layer->screen->text_bytes, layer->behind, line);
-    if (!is_inserted || strlen(text) > UI_INPUT_BYTES) /* the keyboard may have cut such a text */
+    layer->has_invalid_bytes |= strstr(line, INVALID_TEXT) != NULL;
+    if (!line_insert(layer->text, layer->screen->text_bytes, layer->behind, line))
         layer->flaw = TOO_LONG;
-    if (!layer->line_end && strchr(start, '\r'))
-        layer->line_end = strlen(layer->text);
+}
+
+/* Inserts the lines of a paste that have text, with a blank between them. A paste of mere blanks is
+ * inserted, too, unless it is a line of its own. */
+static void paste_into_field(struct layer *layer, const char *text)
+{
+    char lines[KEYBOARD_PASTE_BYTES];
+    snprintf(lines, sizeof lines, "%s", text);
+    const char *separator = "";
+    for (char *rest = lines; rest;) {
+        char *line = strsep(&rest, "\r");
+        bool is_after_line = layer->paste >= PASTE_AFTER_LINE;
+        if (line[hive_text_blanks(line)]) {
+            if (is_after_line)
+                add_flaw(layer, SEVERAL_LINES);
+            line_insert(layer->text, layer->screen->text_bytes, layer->behind, separator);
+            insert_line(layer, line);
+            separator = " ";
+            layer->paste = PASTE_IN_LINE;
+        } else if (!is_after_line && !strchr(text, '\r')) {
+            insert_line(layer, line);
+        }
+        if (rest && layer->paste == PASTE_IN_LINE)
+            layer->paste = PASTE_AFTER_LINE;
+    }
+    if (strlen(text) + MB_LEN_MAX >= KEYBOARD_PASTE_BYTES) /* the keyboard may have cut such a text */
+        layer->flaw = TOO_LONG;
 }
 
 bool input_is_answer(const struct ui *ui, int key)
@@ -137,6 +175,42 @@ unsigned input_paste(struct ui *ui, const struct model *model, const char *text)
     }
     ui_set_status(ui, model, EVENT_WARNING,
                   "pasted text was ignored: paste only into text fields, as after S or /");
+    return REACTION_NONE;
+}
+
+/* Returns true if the key means something else within a paste that the terminal has not marked. */
+static bool may_be_pasted(const struct layer *layer, int key)
+{
+    if (key == KEYS_TAB && layer->screen->keeps_blanks)
+        return true;
+    bool is_text = key == KEYS_TAB || (key >= ' ' && key < KEYS_UP && key != KEYS_BACKSPACE);
+    return is_text && layer->screen->is_exact && layer->paste == PASTE_AFTER_ENTER;
+}
+
+bool input_needs_pace(const struct ui *ui, int key)
+{
+    return may_be_pasted(ui->top, key) || input_is_answer(ui, key);
+}
+
+unsigned input_paced_key(struct ui *ui, const struct model *model, int key, bool is_followed)
+{
+    struct layer *layer = ui->top;
+    bool is_alone = !is_followed && !layer->was_followed;
+    layer->was_followed = is_followed;
+    if (may_be_pasted(layer, key) && !is_alone) {
+        char text[RUNE_TEXT_BYTES];
+        rune_encode((wchar_t)key, text);
+        return input_paste(ui, model, text);
+    }
+    if (!input_is_answer(ui, key) || !(layer->is_unseen || is_followed))
+        return input_key(ui, model, key);
+    if (layer->text[hive_text_blanks(layer->text)]) {
+        layer->paste = PASTE_AFTER_ENTER;
+    } else if (is_followed) { /* a blank line */
+        layer->text[0] = '\0';
+        layer->behind = 0;
+    }
+    ui_set_status(ui, model, EVENT_WARNING, INPUT_TOO_FAST);
     return REACTION_NONE;
 }
 

@@ -8,9 +8,17 @@
 #include "ui/ui.h"
 
 #define INPUT_WHEEL_ROWS 3
+#define INPUT_TOO_FAST   "too many keys at once: press the last one again"
 
-/* Takes a key. Returns reactions. */
+/* Takes a key that was pressed on purpose. Returns reactions. */
 unsigned input_key(struct ui *ui, const struct model *model, int key);
+
+/* Returns true if the meaning of the key depends on whether more input follows it at once. */
+bool input_needs_pace(const struct ui *ui, int key);
+
+/* Takes a key from the terminal, which may be part of a paste that the terminal has not marked. `is_followed`
+ * is true if input_needs_pace is, and more input has followed the key at once. Returns reactions. */
+unsigned input_paced_key(struct ui *ui, const struct model *model, int key, bool is_followed);
 
 /* Takes pasted text, which is dropped if no text field is open. Returns reactions. */
 unsigned input_paste(struct ui *ui, const struct model *model, const char *text);

@@ -111,6 +111,14 @@ struct screen {
     void (*close)(struct ui *ui);
 };
 
+/* What a text field has received since the last typed key. */
+enum paste_state {
+    PASTE_NONE,        /* no text */
+    PASTE_IN_LINE,     /* text, and no line end after it */
+    PASTE_AFTER_LINE,  /* text, and then a line end in a paste that the terminal has marked */
+    PASTE_AFTER_ENTER, /* an Enter that came too early to count, and may be the line end of another paste */
+};
+
 /* An open screen. */
 struct layer {
     const struct screen *screen;
@@ -122,10 +130,15 @@ struct layer {
     /* The text field, and the number of bytes between its cursor and its end. */
     char text[UI_INPUT_BYTES];
     size_t behind;
-    /* Why the text differs from the input, such as "is too long", or NULL. */
+    /* Why the text differs from the input, such as "is too long", or NULL. The flaw ends when the user has
+     * erased all but `intact`, the text from before the flaw, or more. */
     const char *flaw;
-    /* The length that the text had when a line end was pasted, or 0. A longer text has a second line. */
-    size_t line_end;
+    char intact[UI_INPUT_BYTES];
+    /* The text has a replacement character that came as input. Those of an offered text are no flaw. */
+    bool has_invalid_bytes;
+    enum paste_state paste;
+    /* More input followed the last key at once. */
+    bool was_followed;
 };
 
 /* Opens a screen on top of the stack, and returns its new layer. A screen is open at most once, so an older

@@ -98,6 +98,21 @@ def test_a_command_can_be_edited_after_an_early_enter(terminal, tmp_path, keys, 
     await_((tmp_path / name).exists, "the command has run")
 
 
+@also_on_1_7
+@pytest.mark.parametrize("keys", [
+    "\033[200~    touch {}/done\r    \033[201~",
+    "touch \033[200~{}/do\r\033[201~ne",
+    "touch {}/do\xff\x7fne",
+], ids=["indentation-after-the-line", "fast-keys-after-a-paste", "erased-invalid-byte"])  # fmt: skip
+def test_an_ordinary_paste_is_accepted(terminal, tmp_path, keys):
+    terminal.press("S")
+    terminal.await_text("^run on a drone:")
+    terminal.press("-H", *(f"{byte:x}" for byte in keys.format(tmp_path).encode("latin-1")))
+    terminal.await_text("/done$")
+    terminal.press("Enter")
+    await_((tmp_path / "done").exists, "the command has run")
+
+
 def confirm_put(terminal, key, value):
     terminal.await_text(rf"Put the key {key}\?")
     terminal.press("y")

@@ -21,30 +21,30 @@ static void expect_refusal(struct scene *scene, const char *reason)
     press(scene, "\033");
 }
 
-TEST(each_paste_of_four_pieces_runs_unchanged_or_is_refused)
+TEST(a_pasted_control_character_is_refused_wherever_it_is)
 {
-    enum { PIECES = 8, PRINTABLE = 3, LINE_END = 3 };
-    static const char *const pieces[PIECES] = {"a", " ", "\t", "\r", "\003", "\177", "\033[1m", "\033]0;x\a"};
-    for (int number = 0; number < PIECES * PIECES * PIECES * PIECES; number++) {
-        char text[64] = "", command[64] = "echo";
-        bool has_ended = false, is_one_line = true;
-        for (int i = 0, rest = number; i < 4; i++, rest /= PIECES) {
-            int piece = rest % PIECES;
-            format_append(text, sizeof text, "%s", pieces[piece]);
-            if (piece == LINE_END)
-                has_ended = true;
-            else if (piece < PRINTABLE && !has_ended)
-                format_append(command, sizeof command, "%s", pieces[piece]);
-            else
-                is_one_line = false;
+    static const char *const controls[] = {"\003", "\177", "\033[1m", "\033]0;x\a"};
+    static const char *const sides[] = {"", "a", " ", "\t", "\r", "a\r", "\ra"};
+    for (size_t number = 0; number < LENGTH(sides) * LENGTH(sides); number++) {
+        for (size_t i = 0; i < LENGTH(controls); i++) {
+            char *text = hive_format("%s%s%s", sides[number / LENGTH(sides)], controls[i],
+                                     sides[number % LENGTH(sides)]);
+            press(scene, "Secho");
+            paste(scene, text);
+            expect_refusal(scene, "refused: the text has");
+            free(text);
         }
-        press(scene, "Secho");
-        paste(scene, text);
-        assert_int_equal(press(scene, "\r"), is_one_line ? REACTION_SUBMIT : REACTION_NONE);
-        if (is_one_line)
-            assert_string_equal(scene->ui.request.text, command);
-        press(scene, "\033");
     }
+}
+
+TEST(a_paste_of_blanks_is_kept_unless_it_is_a_line_of_its_own)
+{
+    static const char *const pastes[] = {"ls", " \t", "docs\r", "  "};
+    press(scene, "S");
+    for (size_t i = 0; i < LENGTH(pastes); i++)
+        paste(scene, pastes[i]);
+    assert_int_equal(press(scene, "\r"), REACTION_SUBMIT);
+    assert_string_equal(scene->ui.request.text, "ls \tdocs");
 }
 
 TEST(a_text_is_taken_whole_up_to_the_size_of_its_field)
@@ -83,6 +83,12 @@ TEST(bytes_that_could_not_be_decoded_are_refused)
     expect_refusal(scene, "invalid bytes");
 }
 
+TEST(a_replacement_character_in_an_offered_text_is_no_flaw)
+{
+    snprintf(scene->model.cluster, sizeof scene->model.cluster, "gr\ufffdn");
+    assert_int_equal(press(scene, "s2\r"), REACTION_SAVE);
+}
+
 TEST(a_note_joins_pasted_lines)
 {
     press(scene, "m");
@@ -96,5 +102,7 @@ TEST(a_search_takes_any_paste)
     press(scene, "/");
     paste(scene, " q2\rfollower\t\r");
     assert_string_equal(scene->ui.top->text, "q2 follower");
+    paste(scene, "s\r");
+    assert_string_equal(scene->ui.top->text, "q2 followers");
     expect_mode(scene, "\r", NO_OVERLAY);
 }
