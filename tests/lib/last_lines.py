@@ -72,8 +72,8 @@ def objections(lines, tasks):
     for name, task in newest_by_name(task for task in tasks if not task.get("service")).items():
         parts = [part for part in tasks if task["id"] in (part["id"], part.get("service")) and part["state"] == "running"]
         last = [None, *about(name, lines, [part.get("drone_name") for part in parts])][-1]
-        if not last and task.get("finished_at_ms"):  # a line about many jobs names only some of them
-            last = next((line for line in lines if line.endswith("and others") and claim_of(line) == task["state"]), None)
+        if not last and task.get("finished_at_ms"):  # a line about several jobs names only the last one
+            last = next((line for line in lines if line.startswith("several jobs") and claim_of(line) == task["state"]), None)
         if not agrees(last, task, tasks):
             found.append(f"the last line about {name}: {last}")
     return found
