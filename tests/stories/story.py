@@ -6,6 +6,7 @@ import itertools
 import random
 
 import backup_steps  # noqa: F401 (these modules fill STEPS)
+import crash_steps  # noqa: F401
 import deploy_steps  # noqa: F401
 import machine_steps  # noqa: F401
 import overlap_steps  # noqa: F401

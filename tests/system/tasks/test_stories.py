@@ -26,7 +26,7 @@ def test_a_short_story_ends_right():
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", [2, 5, 12])
 def test_a_seeded_story_ends_right(seed):
-    assert_ends_right("--seed", str(seed), "--count", "1")
+    assert_ends_right("--seed", str(seed), "--count", "1", "--without", "crash_during_deploy")  # that step waits for minutes
 
 
 @pytest.mark.slow
