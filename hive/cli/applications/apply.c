@@ -186,6 +186,7 @@ static enum hive_exit plan(const struct apply *apply, const struct application_e
         step->action = REPLACE;
     else if (step->differences->child)
         step->action = is_once ? REPLACE : UPDATE;
+    step->was_up = step->action == KEEP && (step->was_up || is_steady(&task));
     /* A service is created with its first instance. */
     step->is_ready = wants_no_instances(entry);
     if (step->is_ready && (step->action == CREATE || step->action == REPLACE)) {
@@ -281,7 +282,7 @@ static void forget_plan(struct apply *apply)
     for (size_t i = 0; i < apply->application.count; i++) {
         cJSON_Delete(apply->steps[i].task);
         cJSON_Delete(apply->steps[i].differences);
-        apply->steps[i] = (struct step){0};
+        apply->steps[i] = (struct step){.was_up = apply->steps[i].was_up};
     }
     cJSON_Delete(apply->others);
     cJSON_Delete(apply->foreign);
@@ -591,8 +592,8 @@ static enum hive_exit carry_out_plan(struct apply *apply)
         result = take_step(apply, i);
     /* Old instances may still use what is pruned. */
     bool must_prune = apply->must_prune && apply->others->child;
-    for (size_t i = 0; i < count && !result && (apply->must_wait || must_prune); i++)
-        result = apply_await_entry(apply, i);
+    if (!result && (apply->must_wait || must_prune))
+        result = apply_await_entries(apply);
     if (!result)
         result = drop_others(apply, apply->must_prune ? STOP : LEAVE);
     if (result || !apply->must_wait || apply->is_dry)
@@ -654,6 +655,7 @@ static enum hive_exit bring_up(struct apply *apply)
     enum hive_exit result = apply->is_dry ? make_plan(apply) : begin_run(apply);
     if (!result)
         result = carry_out_plan(apply);
+    cJSON_Delete(apply->wait.earlier_tasks);
     run_finish(&apply->run, &apply->cli, result);
     if (!result && apply->must_wait && !apply->is_dry && !apply->cli.json)
         printf("%s %s\n", apply->application.name,

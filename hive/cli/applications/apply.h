@@ -18,6 +18,7 @@ struct step {
     int revision;
     bool is_taken, is_ready;
     bool has_shortfall; /* the service was up, but not as wanted, and a warning was printed */
+    bool was_up;        /* the service is unchanged, and was up when this run made one of its plans */
     bool has_ended;     /* for hive down: the task and all that depend on it have ended */
     /* The newest application_data_index() of the entry and of all that it depends on, also indirectly. */
     int64_t data_index;
@@ -51,6 +52,12 @@ static inline bool wants_no_instances(const struct application_entry *entry)
     return entry->is_service && hive_json_find(entry->request, "replicas")->valueint == 0;
 }
 
+/* Returns true if all instances of the service are up, and none is being changed or moved. */
+static inline bool is_steady(const struct hive_task *service)
+{
+    return strcmp(service->phase, "steady") == 0;
+}
+
 /* Records for the next report the jobs that this run has started or kept, and whose end it has yet to see. */
 void apply_list_awaited_jobs(struct apply *apply);
 
@@ -58,9 +65,12 @@ void apply_list_awaited_jobs(struct apply *apply);
 enum hive_exit apply_await_end(struct apply *apply, const struct step *step);
 /* Waits until the service of entry `index` is up, or its job has succeeded, unless the run has seen that. */
 enum hive_exit apply_await_entry(struct apply *apply, size_t index);
-/* Looks once more at the services that the run has seen up, and waits again for those that are no longer up.
- * The cause of a crash may be over, such as the lock of a migration, so only an attempt that begins after
- * this look can fail the run. A service that another command has changed since is left out. */
+/* Waits for all entries. With --wait, a service that has gone down during this run comes after the others,
+ * and gets one more attempt. The caller deletes `wait.earlier_tasks` at the end of the run. */
+enum hive_exit apply_await_entries(struct apply *apply);
+/* Looks once more at the services that the run has seen up. A service that is down gets one more attempt,
+ * and is awaited until the leader no longer calls it failing. After any wait, a last pass fails the run if
+ * a service is in a new crash loop. A service that another command has changed is left out. */
 enum hive_exit apply_check_services_again(struct apply *apply);
 /* Waits for the condition of the data of the jobs that this run has not started, and fails if any is
  * unusable. Neither a schedule nor an unchanged job is started, so nothing else reveals that its data is

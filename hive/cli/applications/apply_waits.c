@@ -1,8 +1,12 @@
 /* Waits until the services of an application are up as its file describes them, and its jobs have succeeded.
  *
- * A run waits for one entry at a time, while the others can change. A service that was up can fail, so the
- * run looks at all services once more at its end. A later run can replace a service while this run waits for
- * a long job, so the wait for a job also follows the services that are not up yet. */
+ * A run waits for one entry at a time, while the others can change. A later run can replace a service while
+ * this run waits for a long job, so the wait for a job also follows the services that are not up yet.
+ *
+ * A service that was up can crash for a cause that ends with a job, such as the lock of a migration. So it is
+ * judged only after the jobs, by a listing of the tasks at that time: only an attempt that begins after that
+ * listing can fail the run. The leader alone decides when the service has recovered. Other services can crash
+ * during that wait, so the result rests on a last pass over all services, which waits for none of them. */
 #include "cli/applications/apply.h"
 #include "cli/tasks/failure.h"
 #include "hive/clock.h"
@@ -65,11 +69,6 @@ enum sight {
     SIGHT_UNSETTLED, /* only a wait can judge the service */
     SIGHT_UP,        /* the service is up, and has no fault that this run has yet to report */
 };
-
-static bool is_steady(const struct hive_task *service)
-{
-    return strcmp(service->phase, "steady") == 0;
-}
 
 static enum sight judge_sight(const struct application_entry *entry, const struct step *step,
                               const cJSON *json)
@@ -206,28 +205,73 @@ static cJSON *list_tasks(const struct apply *apply)
     return cli_task_unfinished(&cli, &ignored);
 }
 
-enum hive_exit apply_check_services_again(struct apply *apply)
+/* Returns true if the service of entry `index` is not up now, but was up during this run. The leader calls a
+ * new revision good once it has been up, also if this run was waiting for another entry then. */
+static bool has_gone_down(const struct apply *apply, size_t index)
 {
-    cJSON *tasks = NULL;
+    const struct step *step = &apply->steps[index];
+    cJSON *json;
+    if (!apply->application.entries[index].is_service || step->is_ready)
+        return false;
+    enum sight sight = look_at_service(apply, index, &json);
+    struct hive_task service = hive_task_of(json);
+    bool is_new = step->action == REPLACE || service.revision != hive_task_of(step->task).revision;
+    bool was_up = step->was_up || (is_new && cli_task_has_revision(json, service.revision, "good"));
+    bool is_down = sight == SIGHT_UNSETTLED && !is_steady(&service);
+    cJSON_Delete(json);
+    return was_up && is_down;
+}
+
+/* Looks again at the service of entry `index`, which was up, and waits for it unless it still is. Lists the
+ * tasks before the first such wait. */
+static enum hive_exit await_again(struct apply *apply, size_t index)
+{
+    struct step *step = &apply->steps[index];
+    cJSON *json;
+    enum sight sight = look_at_service(apply, index, &json);
+    if (sight != SIGHT_UNKNOWN)
+        step->revision = hive_task_of(json).revision;
+    cJSON_Delete(json);
+    step->is_ready = sight == SIGHT_UP || sight == SIGHT_CHANGED;
+    if (!step->is_ready && !apply->wait.earlier_tasks)
+        apply->wait.earlier_tasks = list_tasks(apply);
+    return apply_await_entry(apply, index);
+}
+
+enum hive_exit apply_await_entries(struct apply *apply)
+{
+    bool is_postponed[APPLICATION_ENTRIES] = {false};
+    enum hive_exit result = HIVE_EXIT_OK;
+    for (size_t i = 0; i < apply->application.count && !result; i++) {
+        is_postponed[i] = apply->must_wait && !apply->is_dry && has_gone_down(apply, i);
+        if (!is_postponed[i])
+            result = apply_await_entry(apply, i);
+    }
+    for (size_t i = 0; i < apply->application.count && !result; i++)
+        if (is_postponed[i])
+            result = await_again(apply, i);
+    return result;
+}
+
+/* Looks again at each service that should have instances. */
+static enum hive_exit pass_over_services(struct apply *apply)
+{
     enum hive_exit result = HIVE_EXIT_OK;
     for (size_t i = 0; i < apply->application.count && !result; i++) {
         const struct application_entry *entry = &apply->application.entries[i];
-        struct step *step = &apply->steps[i];
-        if (!entry->is_service || wants_no_instances(entry))
-            continue;
-        cJSON *json;
-        enum sight sight = look_at_service(apply, i, &json);
-        if (sight != SIGHT_UNKNOWN)
-            step->revision = hive_task_of(json).revision;
-        cJSON_Delete(json);
-        step->is_ready = sight == SIGHT_UP || sight == SIGHT_CHANGED;
-        if (!step->is_ready && !tasks)
-            apply->wait.earlier_tasks = tasks = list_tasks(apply);
-        result = apply_await_entry(apply, i);
+        if (entry->is_service && !wants_no_instances(entry))
+            result = await_again(apply, i);
     }
-    apply->wait.earlier_tasks = NULL;
-    cJSON_Delete(tasks);
     return result;
+}
+
+enum hive_exit apply_check_services_again(struct apply *apply)
+{
+    enum hive_exit result = pass_over_services(apply);
+    if (result || !apply->wait.earlier_tasks) /* a pass without a wait is the last one */
+        return result;
+    apply->wait.was_up = apply->wait.is_last_look = true;
+    return pass_over_services(apply);
 }
 
 /* Waits until the drone with the job's data has reported its condition. */

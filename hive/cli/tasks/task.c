@@ -46,16 +46,21 @@ bool cli_task_explain(const struct hive_task *task, char explained[HIVE_ERROR_BY
     return true;
 }
 
-int cli_task_failed_revision(const cJSON *service)
+bool cli_task_has_revision(const cJSON *service, int revision, const char *state)
 {
-    int undone = hive_task_of(service).rolled_back_from;
     const cJSON *entry, *entries = hive_json_find(service, "revisions");
     cJSON_ArrayForEach(entry, entries) {
         struct hive_task listed = hive_task_of(entry);
-        if (listed.revision == undone && hive_task_is(&listed, "failed"))
-            return undone;
+        if (listed.revision == revision && hive_task_is(&listed, state))
+            return true;
     }
-    return 0;
+    return false;
+}
+
+int cli_task_failed_revision(const cJSON *service)
+{
+    int undone = hive_task_of(service).rolled_back_from;
+    return cli_task_has_revision(service, undone, "failed") ? undone : 0;
 }
 
 cJSON *cli_task_unfinished(const struct cli *cli, enum hive_exit *exit_status)

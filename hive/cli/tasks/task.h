@@ -24,6 +24,10 @@ enum hive_exit cli_task_get(const struct cli *cli, const char *id, struct hive_t
  * none to report. */
 bool cli_task_explain(const struct hive_task *task, char explained[HIVE_ERROR_BYTES]);
 
+/* Returns true if this revision of a service has this state, such as "good". `service` is the answer to
+ * GET /tasks/ID. */
+bool cli_task_has_revision(const cJSON *service, int revision, const char *state);
+
 /* Returns the revision that has failed if the last change of a service is the leader's own rollback, and
  * otherwise 0. `service` is the answer to GET /tasks/ID. */
 int cli_task_failed_revision(const cJSON *service);

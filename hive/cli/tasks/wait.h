@@ -18,11 +18,14 @@ struct cli_wait {
     int64_t deadline_ms; /* monotonic; 0: none */
     bool *has_shortfall; /* or NULL; it is set if the goal is reached, but the service is not as wanted */
     /* A listing of tasks, or NULL. The attempts that had begun by then cannot fail the wait for a service. */
-    const cJSON *earlier_tasks;
+    cJSON *earlier_tasks;
     bool awaits_attempt; /* the service was failing, but only in such attempts; that was printed */
-    /* The service has recovered once it has not been seen failing for `recovery_ms`, which is the length of
-     * its last failed attempt and of the pause after that attempt. `failing_seen_ms` is monotonic. */
+    /* The awaited attempt counts as up once the service has not been seen in a pause for `recovery_ms`, the
+     * length of its last failed attempt and of the pause after that. `failing_seen_ms` is monotonic. */
     int64_t failing_seen_ms, recovery_ms;
+    /* The service has counted as up, so a wait that is cut short succeeds, and sets `*has_shortfall`. */
+    bool was_up;
+    bool is_last_look; /* the wait is cut short after one look; this needs `was_up` */
     int polls;
     int revision;                       /* of the service after the change; 0: the one found first */
     bool has_failed, has_stopped_first; /* both were printed */

@@ -11,11 +11,12 @@ import pytest
 from cluster import HIVE, PATIENCE_S, TOKEN, await_, hive
 from data_apps import WAIT, do
 from programs import start_drone
-from releases import V1_4, V1_5, V1_6, V1_7
+from releases import V1_4, V1_5, V1_6, V1_7, V1_8
 from stale_proxy import StaleProxy
 
 ON_SSD = {"drone_labels": ["disk=ssd"]}
 DONE = {"command": ["true"]}
+RECOVERY_S = 60 + 2 * PATIENCE_S  # a service that has crashed has to run for a minute
 
 
 def program(version, **keys):
@@ -101,10 +102,10 @@ def await_line(run, text):
     return next(line for line in run.stdout if text in line)
 
 
-def await_end(run, status):
+def await_end(run, status, seconds=2 * PATIENCE_S):
     """Returns the rest of the output of a run, which must end with this status."""
     try:
-        run.wait(2 * PATIENCE_S)
+        run.wait(seconds)
     except subprocess.TimeoutExpired:
         run.kill()
     output = run.stdout.read()
@@ -245,14 +246,86 @@ def crash_worker_during_migration(shop, client=HIVE, *options):
     return deploy
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("release", [V1_6, None], ids=["1.6.0", "present"])
-def test_a_worker_that_recovers_after_the_migration_does_not_fail_the_deploy(shop, release):
-    deploy = crash_worker_during_migration(shop, release.program() if release else HIVE)
+def let_worker_recover(shop):
     (shop.folder / "broken").unlink()
     shop.finish_migrations()
-    await_end(deploy, 0)
-    assert release or shop.task("worker")["running"] == 1
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("release", [V1_6, V1_8, None], ids=["1.6.0", "1.8.0", "present"])
+def test_a_worker_that_recovers_after_the_migration_does_not_fail_the_deploy(shop, release):
+    deploy = crash_worker_during_migration(shop, release.program() if release else HIVE)
+    let_worker_recover(shop)
+    said = await_end(deploy, 0, RECOVERY_S)
+    if not release:
+        assert said.endswith("shop is ready\n") and shop.task("worker")["shortfall"] is None
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("release, status", [(V1_8, 0), (None, 1)], ids=["1.8.0 is wrong", "present"])
+def test_a_worker_that_crashes_later_in_its_minute_fails_the_deploy(shop, release, status):
+    deploy = crash_worker_during_migration(shop, release.program() if release else HIVE)
+    let_worker_recover(shop)
+    await_line(deploy, "worker runs again")
+    (shop.folder / "broken").touch()
+    await_end(deploy, status)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("release", [V1_8, None], ids=["1.8.0", "present"])
+def test_a_timeout_during_the_minute_of_a_recovery_fails_no_deploy(shop, release):
+    """The attempt begins in about the 11th second, and has outlasted the previous one and its pause in the 15th."""
+    deploy = crash_worker_during_migration(shop, release.program() if release else HIVE, "--timeout=45s")
+    let_worker_recover(shop)
+    said = await_end(deploy, 0)
+    assert release or said.endswith("shop runs, but not as wanted: see 'hive apps'\n")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("later", ["apply", "update"])
+def test_a_later_change_ends_the_minute_of_a_recovery_without_a_failure(shop, later):
+    deploy = crash_worker_during_migration(shop)
+    let_worker_recover(shop)
+    await_line(deploy, "worker runs again")
+    if later == "apply":
+        shop.apply(services={"worker": shop.fragile()}, jobs=shop.migration(2))
+    else:
+        do(shop.cluster, "update", "worker", "--env", "VERSION=2")
+    assert "runs, but not as wanted" in await_end(deploy, 0)
+
+
+@pytest.mark.slow
+def test_another_service_that_begins_to_crash_during_a_recovery_fails_the_deploy(shop):
+    api = program(0, command=["sh", "-c", "until [ -e api-broken ]; do sleep 0.05; done; exit 3"], working_dir=str(shop.folder))
+    deploy = shop.start("--wait", services={"api": api, "worker": shop.fragile()}, jobs=shop.migration(1, depends_on=["api", "worker"]))
+    await_line(deploy, "migrate: created")
+    (shop.folder / "broken").touch()
+    await_(lambda: shop.task("worker")["obstacle"] == "failing", "the worker has crashed three times")
+    let_worker_recover(shop)
+    await_line(deploy, "worker runs again")
+    (shop.folder / "api-broken").touch()
+    assert "hive: api: " in await_end(deploy, 1, RECOVERY_S)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("release", [V1_8, None], ids=["1.8.0 is wrong", "present"])
+def test_an_unchanged_worker_that_is_awaited_after_the_migration_gets_one_more_attempt(shop, release):
+    """Nothing is pruned before the worker has recovered."""
+    worker = shop.fragile(depends_on=["migrate"])
+    shop.finish_migrations()
+    shop.apply(*WAIT, services={"worker": worker, "former": program(0)}, jobs=shop.migration(0))
+    (shop.folder / "go").unlink()
+    deploy = shop.start("--wait", "--prune", client=release.program() if release else HIVE, services={"worker": worker}, jobs=shop.migration(1))
+    await_line(deploy, "worker: unchanged")
+    (shop.folder / "broken").touch()
+    await_pause(shop, 4)
+    let_worker_recover(shop)
+    if release:
+        assert "does not stay up" in await_end(deploy, 1)
+        return
+    await_line(deploy, "worker runs again")
+    assert shop.task("former")["running"] == 1
+    assert await_end(deploy, 0, RECOVERY_S).endswith("former: stopped\nshop is ready\n")
 
 
 def await_pause(shop, restarts):
