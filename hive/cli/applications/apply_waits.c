@@ -205,11 +205,12 @@ static cJSON *list_tasks(const struct apply *apply)
     return cli_task_unfinished(&cli, &ignored);
 }
 
-/* Returns true if the service of entry `index` is not up now, but was up during this run. The leader calls a
- * new revision good once it has been up, also if this run was waiting for another entry then. */
-static bool has_gone_down(const struct apply *apply, size_t index)
+/* Looks at the service of entry `index`, and records if it is up. Returns true if it is down, but was up
+ * during this run. The leader calls a new revision good once it has been up, also if this run was waiting for
+ * another entry then. */
+static bool check_if_gone_down(struct apply *apply, size_t index)
 {
-    const struct step *step = &apply->steps[index];
+    struct step *step = &apply->steps[index];
     cJSON *json;
     if (!apply->application.entries[index].is_service || step->is_ready)
         return false;
@@ -219,6 +220,7 @@ static bool has_gone_down(const struct apply *apply, size_t index)
     bool was_up = step->was_up || (is_new && cli_task_has_revision(json, service.revision, "good"));
     bool is_down = sight == SIGHT_UNSETTLED && !is_steady(&service);
     cJSON_Delete(json);
+    step->is_ready = sight == SIGHT_UP;
     return was_up && is_down;
 }
 
@@ -243,7 +245,7 @@ enum hive_exit apply_await_entries(struct apply *apply)
     bool is_postponed[APPLICATION_ENTRIES] = {false};
     enum hive_exit result = HIVE_EXIT_OK;
     for (size_t i = 0; i < apply->application.count && !result; i++) {
-        is_postponed[i] = apply->must_wait && !apply->is_dry && has_gone_down(apply, i);
+        is_postponed[i] = apply->must_wait && !apply->is_dry && check_if_gone_down(apply, i);
         if (!is_postponed[i])
             result = apply_await_entry(apply, i);
     }

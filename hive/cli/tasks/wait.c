@@ -149,11 +149,12 @@ static bool has_crashed_lately(const struct hive_task *service)
     return strcmp(service->shortfall, "failing") == 0;
 }
 
-/* Returns true if the service was not up in `earlier_tasks`, and the leader still calls it failing. */
+/* Returns true if the service was down in `earlier_tasks` or since, and the leader still calls it failing. */
 static bool is_recovering(const struct cli_wait *wait, const struct hive_task *service)
 {
     struct hive_task earlier = find_earlier(wait, service->id);
-    return *earlier.id && !is_in(&earlier, "steady") && has_crashed_lately(service);
+    bool was_down = wait->awaits_attempt || (*earlier.id && !is_in(&earlier, "steady"));
+    return was_down && has_crashed_lately(service);
 }
 
 /* Returns true if an obstacle or a crash of the service makes the wait fail. Sets `*result` if a request
