@@ -123,6 +123,45 @@ TEST(a_seed_keeps_the_faults_of_earlier_releases)
     }
 }
 
+/* Users keep seeds in their test suites, and such a suite passes or fails by the moments of its faults. Any
+ * other timing, even a better one, fails somebody's suite. So these sums, which are those of release 1.8.0,
+ * must never change: a new timing needs a new option. They cover all faults, also the outage of --harsh. */
+TEST(the_whole_plan_of_a_seed_is_final)
+{
+    static const struct {
+        const char *command;
+        bool is_harsh;
+        enum chaos_start start;
+        int64_t first_fault_ms;
+        uint64_t sum;
+    } plans[] = {
+        {"chaos", false, CHAOS_START_EARLY, 0, 0x6af6c955a3a920de},
+        {"chaos --harsh", true, CHAOS_START_EARLY, 0, 0x6bfe64de5173937b},
+        {"run --chaos", false, CHAOS_START_CALM, 0, 0x6af6c955a3a920de},
+        {"run --chaos --harsh", true, CHAOS_START_CALM, 0, 0x0c985267038041f0},
+        {"run --chaos --first-fault 0", false, CHAOS_START_CHOSEN, 0, 0x65d71ef2c4019f3e},
+        {"run --chaos --first-fault 0 --harsh", true, CHAOS_START_CHOSEN, 0, 0xb86ab26af758cee9},
+        {"run --chaos --first-fault 20s", false, CHAOS_START_CHOSEN, 20000, 0x9032c08af5e65b3e},
+        {"run --chaos --first-fault 20s --harsh", true, CHAOS_START_CHOSEN, 20000, 0x3e938bc53760cee9},
+    };
+    for (size_t i = 0; i < sizeof plans / sizeof *plans; i++) {
+        uint64_t sum = 0;
+        for (uint64_t seed = 0; seed < SEEDS; seed++) {
+            struct chaos_settings settings = settings_of(seed, 3 + seed % 3);
+            struct chaos_plan plan;
+            settings.every_ms = seed % 2 ? 1000 : 3000;
+            settings.is_harsh = plans[i].is_harsh;
+            settings.start = plans[i].start;
+            settings.first_fault_ms = plans[i].first_fault_ms;
+            chaos_plan_make(&plan, &settings);
+            sum = sum_up(sum, &plan, 0);
+            chaos_plan_finish(&plan);
+        }
+        if (sum != plans[i].sum)
+            fail_msg("the plans of 'launcher %s' have changed", plans[i].command);
+    }
+}
+
 TEST(a_harsh_plan_begins_by_taking_just_the_majority)
 {
     for (uint64_t seed = 0; seed < 1000; seed++) {
