@@ -42,8 +42,8 @@ const struct hive_option cli_apply_options[] = {
     {"timeout", 0, HIVE_OPTION_MS, CLI_AT(cli, timeout_ms), .argument = "TIME", .group = "Cluster", .min = 1,
      .max = 24 * 3600 * 1000,
      .help = "How long to keep trying without a leader or an answer (10s). If it is given, it also limits "
-             "the wait for services and jobs: after that time, the exit status is 9. The wait behind an "
-             "earlier deploy that advances does not count"},
+             "the wait for services and jobs: after that time, the exit status is 9, unless a service is "
+             "recovering from a crash loop. The wait behind an earlier deploy that advances does not count"},
     CLI_JSON_OPTION,
     CLI_QUIET_OPTION,
     {0},
@@ -186,7 +186,7 @@ static enum hive_exit plan(const struct apply *apply, const struct application_e
         step->action = REPLACE;
     else if (step->differences->child)
         step->action = is_once ? REPLACE : UPDATE;
-    step->was_up = step->action == KEEP && (step->was_up || is_steady(&task));
+    step->was_up |= is_steady(&task);
     /* A service is created with its first instance. */
     step->is_ready = wants_no_instances(entry);
     if (step->is_ready && (step->action == CREATE || step->action == REPLACE)) {

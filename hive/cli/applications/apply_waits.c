@@ -5,8 +5,9 @@
  *
  * A service that was up can crash for a cause that ends with a job, such as the lock of a migration. So it is
  * judged only after the jobs, by a listing of the tasks at that time: only an attempt that begins after that
- * listing can fail the run. The leader alone decides when the service has recovered. Other services can crash
- * during that wait, so the result rests on a last pass over all services, which waits for none of them. */
+ * listing can fail the run. The run then makes one pass over the services for each stage of a wait. The first
+ * pass waits until they are up. The second waits until the leader calls none of them failing, and the third
+ * looks for a service that has begun to crash meanwhile. Only a crash can fail these two. */
 #include "cli/applications/apply.h"
 #include "cli/tasks/failure.h"
 #include "hive/clock.h"
@@ -143,7 +144,11 @@ static enum hive_exit await_service(struct apply *apply, const struct applicatio
     wait.revision = step->revision;
     wait.update = find_wanted(entry, step);
     wait.least_replicas = hive_json_find(entry->request, "replicas")->valueint;
-    return await_goal(apply, wait, step->id);
+    enum hive_exit result = await_goal(apply, wait, step->id);
+    if (wait.stage == CLI_STAGE_UP || result == HIVE_EXIT_OK || result == HIVE_EXIT_FAILED)
+        return result;
+    step->has_shortfall = true; /* the service was up, but a change or an outage hides whether it stays up */
+    return HIVE_EXIT_OK;
 }
 
 static enum hive_exit await_success(struct apply *apply, const char *name, const char *id)
@@ -217,7 +222,7 @@ static bool check_if_gone_down(struct apply *apply, size_t index)
     enum sight sight = look_at_service(apply, index, &json);
     struct hive_task service = hive_task_of(json);
     bool is_new = step->action == REPLACE || service.revision != hive_task_of(step->task).revision;
-    bool was_up = step->was_up || (is_new && cli_task_has_revision(json, service.revision, "good"));
+    bool was_up = is_new ? cli_task_has_revision(json, service.revision, "good") : step->was_up;
     bool is_down = sight == SIGHT_UNSETTLED && !is_steady(&service);
     cJSON_Delete(json);
     step->is_ready = sight == SIGHT_UP;
@@ -255,25 +260,19 @@ enum hive_exit apply_await_entries(struct apply *apply)
     return result;
 }
 
-/* Looks again at each service that should have instances. */
-static enum hive_exit pass_over_services(struct apply *apply)
-{
-    enum hive_exit result = HIVE_EXIT_OK;
-    for (size_t i = 0; i < apply->application.count && !result; i++) {
-        const struct application_entry *entry = &apply->application.entries[i];
-        if (entry->is_service && !wants_no_instances(entry))
-            result = await_again(apply, i);
-    }
-    return result;
-}
-
 enum hive_exit apply_check_services_again(struct apply *apply)
 {
-    enum hive_exit result = pass_over_services(apply);
-    if (result || !apply->wait.earlier_tasks) /* a pass without a wait is the last one */
-        return result;
-    apply->wait.was_up = apply->wait.is_last_look = true;
-    return pass_over_services(apply);
+    enum hive_exit result = HIVE_EXIT_OK;
+    for (; apply->wait.stage <= CLI_STAGE_LAST_LOOK; apply->wait.stage++) {
+        for (size_t i = 0; i < apply->application.count && !result; i++) {
+            const struct application_entry *entry = &apply->application.entries[i];
+            if (entry->is_service && !wants_no_instances(entry))
+                result = await_again(apply, i);
+        }
+        if (!apply->wait.earlier_tasks) /* a pass without a wait is the last one */
+            break;
+    }
+    return result;
 }
 
 /* Waits until the drone with the job's data has reported its condition. */

@@ -84,12 +84,6 @@ static bool is_late(const struct cli_wait *wait)
     return wait->deadline_ms && hive_clock_monotonic_ms() >= wait->deadline_ms;
 }
 
-/* Returns true if an instance has crashed several times in a row, and waits for its next attempt. */
-static bool is_paused(const struct hive_task *service)
-{
-    return strcmp(service->obstacle, "failing") == 0;
-}
-
 /* Returns the task `id` as `earlier_tasks` lists it, or an empty task if it is not listed. */
 static struct hive_task find_earlier(const struct cli_wait *wait, const char *id)
 {
@@ -101,12 +95,10 @@ static struct hive_task find_earlier(const struct cli_wait *wait, const char *id
     return hive_task_of(entry);
 }
 
-/* Returns true if the instance is in a pause or a crash loop after an attempt that began after
- * `earlier_tasks`. `now_ms` is the leader's time. */
-static bool has_later_crash(const struct cli_wait *wait, const struct hive_task *instance, int64_t now_ms)
+/* Returns true if an instance that pauses or keeps failing has crashed in an attempt that began after
+ * `earlier_tasks`. */
+static bool has_later_crash(const struct cli_wait *wait, const struct hive_task *instance)
 {
-    if (!instance->restart_at_ms && !hive_task_keeps_failing(instance, now_ms))
-        return false;
     struct hive_task earlier = find_earlier(wait, instance->id);
     if (instance->restart_at_ms)
         return instance->attempt > earlier.attempt;
@@ -115,30 +107,44 @@ static bool has_later_crash(const struct cli_wait *wait, const struct hive_task 
     return instance->attempt > earlier.attempt + 1 && !has_only_moved;
 }
 
+/* Prints what the wait for a service that has crashed is about, unless that is done. `pause_ms` is the time
+ * until its next attempt, and `age_ms` is how long its youngest instance has run. */
+static void announce_wait(struct cli_wait *wait, const struct hive_task *service, int64_t pause_ms,
+                          int64_t age_ms)
+{
+    if (wait->awaits_attempt || wait->stage == CLI_STAGE_LAST_LOOK)
+        return;
+    if (pause_ms || wait->stage == CLI_STAGE_UP)
+        cli_notice("%s has crashed: waiting for its next attempt, which begins in %.0f s and has to run "
+                   "for a minute",
+                   cli_task_name(service), (double)pause_ms / 1000);
+    else
+        cli_notice("%s runs again: waiting about %.0f s, until it has run for a minute",
+                   cli_task_name(service), (double)(HIVE_RESTART_STABLE_MS - age_ms) / 1000);
+    wait->awaits_attempt = true;
+}
+
 /* Returns true if an instance of the service has failed in an attempt that began after `earlier_tasks`.
- * Otherwise, if an instance is in a pause, prints once that the next attempt is awaited, and sets
- * `recovery_ms`. Sets `*result` if the request fails. */
+ * Otherwise, announces the wait, and sets `recovery_ms`. Sets `*result` if the request fails. */
 static bool has_failed_again(struct cli_wait *wait, const struct hive_task *service, enum hive_exit *result)
 {
     cJSON *listing = cli_task_named(wait->cli, service->name, result);
     const cJSON *entry, *entries = hive_json_find(listing, "tasks");
     bool has_failed = false;
-    int64_t pause_ms = 0;
+    int64_t now_ms = cli_now_ms(listing), pause_ms = 0, started_ms = 0;
     cJSON_ArrayForEach(entry, entries) {
         struct hive_task task = hive_task_of(entry);
-        if (strcmp(task.service, service->id) != 0)
+        if (strcmp(task.service, service->id) != 0 ||
+            !(task.restart_at_ms || hive_task_keeps_failing(&task, now_ms)))
             continue;
-        has_failed |= has_later_crash(wait, &task, cli_now_ms(listing));
-        pause_ms = MAX(pause_ms, task.restart_at_ms - cli_now_ms(listing));
+        has_failed |= has_later_crash(wait, &task);
+        pause_ms = MAX(pause_ms, task.restart_at_ms - now_ms);
+        started_ms = MAX(started_ms, task.started_at_ms ? task.started_at_ms : now_ms);
         if (task.started_at_ms)
             wait->recovery_ms = MAX(wait->recovery_ms, task.restart_at_ms - task.started_at_ms);
     }
-    if (listing && is_paused(service) && !has_failed && !wait->awaits_attempt && !wait->is_last_look) {
-        cli_notice("%s has crashed: waiting for its next attempt, which begins in %.0f s and has to run "
-                   "for a minute",
-                   cli_task_name(service), (double)pause_ms / 1000);
-        wait->awaits_attempt = true;
-    }
+    if (started_ms && !has_failed)
+        announce_wait(wait, service, pause_ms, now_ms - started_ms);
     cJSON_Delete(listing);
     return has_failed;
 }
@@ -149,35 +155,48 @@ static bool has_crashed_lately(const struct hive_task *service)
     return strcmp(service->shortfall, "failing") == 0;
 }
 
-/* Returns true if the service was down in `earlier_tasks` or since, and the leader still calls it failing. */
-static bool is_recovering(const struct cli_wait *wait, const struct hive_task *service)
+/* Returns true if an instance of the service needs a drone, or its drone does not answer. */
+static bool lacks_drone(const struct hive_task *service)
 {
-    struct hive_task earlier = find_earlier(wait, service->id);
-    bool was_down = wait->awaits_attempt || (*earlier.id && !is_in(&earlier, "steady"));
-    return was_down && has_crashed_lately(service);
+    return strcmp(service->obstacle, "room") == 0 || strcmp(service->obstacle, "drone") == 0;
 }
 
-/* Returns true if an obstacle or a crash of the service makes the wait fail. Sets `*result` if a request
- * fails. */
+/* Returns true if the obstacle of the service makes the wait fail. Sets `*result` if a request fails. */
 static bool has_final_obstacle(struct cli_wait *wait, const struct hive_task *service, enum hive_exit *result)
 {
+    if (!*service->obstacle)
+        return false;
     if (wait->has_failed)
-        return *service->obstacle;
-    if (!wait->earlier_tasks || !(is_paused(service) || has_crashed_lately(service)))
-        return is_paused(service);
-    /* Without a drone that takes the instance, the awaited attempt has no outcome. An attempt that was up
-     * has one even if its drone is silent for a while. */
-    bool lacks_drone =
-        strcmp(service->obstacle, "room") == 0 || (strcmp(service->obstacle, "drone") == 0 && !wait->was_up);
-    return lacks_drone || has_failed_again(wait, service, result);
+        return true;
+    if (strcmp(service->obstacle, "failing") == 0)
+        return !wait->earlier_tasks || has_failed_again(wait, service, result);
+    /* Without a drone that takes the instance, the awaited attempt has no outcome. */
+    return wait->earlier_tasks && lacks_drone(service) && has_crashed_lately(service);
 }
 
 /* Returns true if the awaited attempt has not outlasted the previous attempt and its pause yet. This estimate
- * is no recovery. It only decides the status if the wait for the recovery is cut short, as by --timeout. */
+ * is no recovery, but a timeout fails the wait only until then. */
 static bool may_crash_again(const struct cli_wait *wait, const struct hive_task *service)
 {
     return wait->awaits_attempt && has_crashed_lately(service) &&
            hive_clock_monotonic_ms() < wait->failing_seen_ms + wait->recovery_ms;
+}
+
+/* Returns true if the wait for the recovery of a service is over. Sets `*result` if the service has crashed
+ * again. Anything else that ends the wait early only leaves a shortfall. That includes a later run of
+ * hive apply, since a crash could then be the work of that run. */
+static bool is_recovery_over(struct cli_wait *wait, const struct hive_task *service, enum hive_exit *result)
+{
+    enum hive_exit ignored;
+    if (!has_crashed_lately(service) || wait->cli->run->was_overtaken)
+        return true;
+    if (has_failed_again(wait, service, &ignored)) {
+        *result = cli_fail(HIVE_EXIT_FAILED, "%s does not stay up: see 'hive tasks %s'",
+                           cli_task_name(service), service->id);
+        cli_failure_print_instance(wait->cli, service, service->revision);
+        return true;
+    }
+    return wait->stage == CLI_STAGE_LAST_LOOK || is_late(wait) || lacks_drone(service);
 }
 
 /* True if all instances stay up and none is outdated, or this will not happen: then `*result` is an error.
@@ -200,32 +219,24 @@ static bool is_settled(struct cli_wait *wait, const struct hive_task *service, e
         cli_notice("%s is scaled to 0, so no instance has tried its program", cli_task_name(service));
     if (!service->has_revision)
         return seems_settled(wait, service, result);
+    if (wait->stage != CLI_STAGE_UP)
+        return is_recovery_over(wait, service, result);
     if (has_final_obstacle(wait, service, result)) {
-        const char *fault =
-            *service->obstacle ? service->progress : "an instance has crashed again, and does not stay up";
-        *result = cli_fail(HIVE_EXIT_FAILED, "%s: %s", cli_task_name(service), fault);
+        *result = cli_fail(HIVE_EXIT_FAILED, "%s: %s", cli_task_name(service), service->progress);
         if (!wait->has_failed)
             cli_failure_print_instance(wait->cli, service, service->revision);
         return true;
     }
-    if (is_paused(service)) { /* the next attempt is awaited */
+    if (strcmp(service->obstacle, "failing") == 0) { /* the next attempt is awaited */
         wait->failing_seen_ms = hive_clock_monotonic_ms();
         return *result != HIVE_EXIT_OK;
     }
-    if (wait->was_up && !has_crashed_lately(service)) /* any other fault only gets a warning now */
-        return true;
     bool is_up = is_in(service, "steady") || is_in(service, "draining") || is_in(service, "spreading") ||
                  (is_in(service, "stopping") && wait->goal != CLI_GOAL_SCALED);
     /* An instance that is up may not listen yet. The leader gives it a few seconds for that. */
     bool is_opening_ports = strcmp(service->shortfall, "starting") == 0;
     if (!is_up || may_crash_again(wait, service) || (is_opening_ports && !is_late(wait))) {
         show_progress(wait, service);
-        return false;
-    }
-    if (is_recovering(wait, service)) {
-        if (!wait->was_up)
-            cli_notice("%s runs again: waiting until it has run for a minute", cli_task_name(service));
-        wait->was_up = true;
         return false;
     }
     if (*wait->explained) /* the last line is out of date */
@@ -324,22 +335,20 @@ static void warn_of_ports(const struct cli *cli, const cJSON *task)
     cJSON_Delete(list);
 }
 
-/* The exit status stays 0, since it only promises that the instances are up. */
+/* Warns if a service is not as wanted. The exit status stays 0, since it only promises that the instances are
+ * up. A drain is no fault, and a service that was down and is still failing is judged in the next stage. */
 static void warn_of_shortfall(const struct cli_wait *wait, const struct hive_task *service)
 {
-    if (!service->is_service || !*service->shortfall || strcmp(service->shortfall, "changing") == 0)
+    struct hive_task earlier = find_earlier(wait, service->id);
+    bool was_down = wait->awaits_attempt || (*earlier.id && !is_in(&earlier, "steady"));
+    bool must_recover = wait->stage == CLI_STAGE_UP && was_down && has_crashed_lately(service);
+    bool is_moving = strcmp(service->shortfall, "changing") == 0 && !is_in(service, "updating");
+    bool was_warned = wait->stage != CLI_STAGE_UP && *wait->has_shortfall;
+    if (!service->is_service || !*service->shortfall || is_moving || must_recover || was_warned)
         return;
     cli_notice("warning: %s is %s: %s", cli_task_name(service), service->shortfall, service->progress);
     if (wait->has_shortfall)
         *wait->has_shortfall = true;
-}
-
-/* Returns true if the wait has to end before its outcome is known. After a later run of hive apply has acted,
- * a crash could be the work of that run. */
-static bool is_cut_short(const struct cli_wait *wait, enum hive_exit result)
-{
-    bool was_overtaken = wait->cli->run && wait->cli->run->was_overtaken;
-    return wait->is_last_look || is_late(wait) || was_overtaken || result == HIVE_EXIT_CONFLICT;
 }
 
 /* Returns true if the goal is that no program of the task runs. */
@@ -372,17 +381,6 @@ enum hive_exit cli_wait_for_goal(struct cli_wait wait, const char *id)
             result = HIVE_EXIT_FAILED;
             is_over = true;
         }
-        if (*task.id)
-            snprintf(name, sizeof name, "%s", cli_task_name(&task));
-        bool is_undecided = !is_over || result == HIVE_EXIT_UNAVAILABLE || result == HIVE_EXIT_CONFLICT;
-        if (wait.was_up && is_undecided && is_cut_short(&wait, result)) {
-            cli_notice("warning: %s was up, but this command has not seen it stay up: see 'hive tasks %s'",
-                       name, id);
-            *wait.has_shortfall = true;
-            result = HIVE_EXIT_OK;
-            cJSON_Delete(json);
-            break;
-        }
         if (is_over && result == HIVE_EXIT_OK && wait.goal != CLI_GOAL_ENDED) {
             warn_of_ports(cli, json);
             if (strcmp(task.obstacle, "port") == 0)
@@ -393,12 +391,14 @@ enum hive_exit cli_wait_for_goal(struct cli_wait wait, const char *id)
         }
         if (is_over && result == HIVE_EXIT_OK && is_about_stop(&wait))
             cli_strays_warn(cli, &task);
+        if (*task.id)
+            snprintf(name, sizeof name, "%s", cli_task_name(&task));
         cli_print_json_if(is_over && result == HIVE_EXIT_OK && cli->json && wait.goal != CLI_GOAL_ENDED,
                           json);
         /* The change was made, so no exit status may suggest that it was not. */
         if (is_over && result != HIVE_EXIT_UNAVAILABLE)
             break;
-        if (was_late && wait.awaits_attempt) {
+        if (was_late && wait.awaits_attempt && wait.stage == CLI_STAGE_UP) {
             result = cli_fail(
                 HIVE_EXIT_FAILED,
                 "%s has crashed, and no recovery was seen within the timeout: see 'hive tasks %s'", name, id);

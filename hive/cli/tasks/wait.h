@@ -9,9 +9,17 @@
 
 enum cli_goal { CLI_GOAL_UP, CLI_GOAL_SCALED, CLI_GOAL_ENDED };
 
+/* The stages in which hive apply waits for a service. The other verbs only have the first. */
+enum cli_stage {
+    CLI_STAGE_UP,        /* until the service is up */
+    CLI_STAGE_RECOVERY,  /* until the leader no longer calls it failing; only a new crash is a failure */
+    CLI_STAGE_LAST_LOOK, /* the same judgement, without a wait */
+};
+
 struct cli_wait {
     const struct cli *cli;
     enum cli_goal goal;
+    enum cli_stage stage;
     const cJSON *update; /* a request or task with the awaited program; NULL: the one found first */
     int replicas;        /* what CLI_GOAL_SCALED waits for; else the number that was found last */
     int least_replicas;  /* the wait fails if the service is scaled below this number */
@@ -23,9 +31,6 @@ struct cli_wait {
     /* The awaited attempt counts as up once the service has not been seen in a pause for `recovery_ms`, the
      * length of its last failed attempt and of the pause after that. `failing_seen_ms` is monotonic. */
     int64_t failing_seen_ms, recovery_ms;
-    /* The service has counted as up, so a wait that is cut short succeeds, and sets `*has_shortfall`. */
-    bool was_up;
-    bool is_last_look; /* the wait is cut short after one look; this needs `was_up` */
     int polls;
     int revision;                       /* of the service after the change; 0: the one found first */
     bool has_failed, has_stopped_first; /* both were printed */

@@ -236,10 +236,10 @@ def test_an_apply_fails_if_a_service_that_was_up_keeps_crashing_at_its_end(shop)
     assert "does not stay up" in said and "shop is ready" not in said
 
 
-def crash_worker_during_migration(shop, client=HIVE, *options):
+def crash_worker_during_migration(shop, client=HIVE, *options, **other_services):
     """Returns a deploy that has seen `worker` up and waits for its migration, while `worker` pauses after three crashes."""
-    deploy = shop.start("--wait", *options, client=client, services={"worker": shop.fragile()},
-                        jobs=shop.migration(1, depends_on=["worker"]))
+    deploy = shop.start("--wait", *options, client=client, services={"worker": shop.fragile(), **other_services},
+                        jobs=shop.migration(1, depends_on=["worker", *other_services]))
     await_line(deploy, "migrate: created")
     (shop.folder / "broken").touch()
     await_(lambda: shop.task("worker")["obstacle"] == "failing", "the worker has crashed three times")
@@ -281,51 +281,55 @@ def test_a_timeout_during_the_minute_of_a_recovery_fails_no_deploy(shop, release
     assert release or said.endswith("shop runs, but not as wanted: see 'hive apps'\n")
 
 
+LATER_COMMANDS = {
+    "apply": lambda shop: shop.apply(services={"worker": shop.fragile()}, jobs=shop.migration(2)),
+    "update": lambda shop: do(shop.cluster, "update", "worker", "--env", "VERSION=2"),
+    "restart": lambda shop: do(shop.cluster, "restart", "worker"),
+    "loss of the drone": lambda shop: shop.cluster.drones[0].kill(),
+}
+
+
 @pytest.mark.slow
-@pytest.mark.parametrize("later", ["apply", "update"])
-def test_a_later_change_ends_the_minute_of_a_recovery_without_a_failure(shop, later):
-    deploy = crash_worker_during_migration(shop)
+@pytest.mark.parametrize("later", LATER_COMMANDS)
+def test_only_a_crash_fails_the_deploy_during_the_minute_of_a_recovery(shop, later):
+    deploy = crash_worker_during_migration(shop, api=program(0))
     let_worker_recover(shop)
     await_line(deploy, "worker runs again")
-    if later == "apply":
-        shop.apply(services={"worker": shop.fragile()}, jobs=shop.migration(2))
-    else:
-        do(shop.cluster, "update", "worker", "--env", "VERSION=2")
-    assert "runs, but not as wanted" in await_end(deploy, 0)
+    LATER_COMMANDS[later](shop)
+    assert "runs, but not as wanted" in await_end(deploy, 0, RECOVERY_S)
+
+
+def ending_api(shop, status):
+    """A service that ends with this status whenever it finds the file `api-ends`."""
+    script = f"until [ -e api-ends ]; do sleep 0.05; done; [ {status} != 0 ] || sleep 4; exit {status}"
+    return program(0, command=["sh", "-c", script], working_dir=str(shop.folder))
 
 
 @pytest.mark.slow
-def test_another_service_that_begins_to_crash_during_a_recovery_fails_the_deploy(shop):
-    api = program(0, command=["sh", "-c", "until [ -e api-broken ]; do sleep 0.05; done; exit 3"], working_dir=str(shop.folder))
-    deploy = shop.start("--wait", services={"api": api, "worker": shop.fragile()}, jobs=shop.migration(1, depends_on=["api", "worker"]))
-    await_line(deploy, "migrate: created")
-    (shop.folder / "broken").touch()
-    await_(lambda: shop.task("worker")["obstacle"] == "failing", "the worker has crashed three times")
+@pytest.mark.parametrize("api_status, status", [(3, 1), (0, 0)], ids=["it crashes", "it ends on purpose"])
+def test_another_service_that_begins_to_crash_during_a_recovery_fails_the_deploy(shop, api_status, status):
+    deploy = crash_worker_during_migration(shop, api=ending_api(shop, api_status))
     let_worker_recover(shop)
     await_line(deploy, "worker runs again")
-    (shop.folder / "api-broken").touch()
-    assert "hive: api: " in await_end(deploy, 1, RECOVERY_S)
+    (shop.folder / "api-ends").touch()
+    assert ("api does not stay up" in await_end(deploy, status, RECOVERY_S)) == bool(status)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("release", [V1_8, None], ids=["1.8.0 is wrong", "present"])
-def test_an_unchanged_worker_that_is_awaited_after_the_migration_gets_one_more_attempt(shop, release):
-    """Nothing is pruned before the worker has recovered."""
-    worker = shop.fragile(depends_on=["migrate"])
+@pytest.mark.parametrize("release, replicas", [(V1_8, 1), (None, 1), (None, 2)], ids=["1.8.0 is wrong", "present", "present, scaled"])
+def test_a_worker_that_is_awaited_after_the_migration_gets_one_more_attempt(shop, release, replicas):
+    """The pruning comes before the minute of the recovery, so the timeout cannot fail it."""
     shop.finish_migrations()
-    shop.apply(*WAIT, services={"worker": worker, "former": program(0)}, jobs=shop.migration(0))
+    shop.apply(*WAIT, services={"worker": shop.fragile(depends_on=["migrate"]), "former": program(0)}, jobs=shop.migration(0))
     (shop.folder / "go").unlink()
-    deploy = shop.start("--wait", "--prune", client=release.program() if release else HIVE, services={"worker": worker}, jobs=shop.migration(1))
-    await_line(deploy, "worker: unchanged")
+    deploy = shop.start("--wait", "--prune", "--timeout=65s", client=release.program() if release else HIVE,
+                        services={"worker": shop.fragile(depends_on=["migrate"], replicas=replicas)}, jobs=shop.migration(1))
+    await_line(deploy, "worker: unchanged" if replicas == 1 else "migrate: replaced")
     (shop.folder / "broken").touch()
     await_pause(shop, 4)
     let_worker_recover(shop)
-    if release:
-        assert "does not stay up" in await_end(deploy, 1)
-        return
-    await_line(deploy, "worker runs again")
-    assert shop.task("former")["running"] == 1
-    assert await_end(deploy, 0, RECOVERY_S).endswith("former: stopped\nshop is ready\n")
+    said = await_end(deploy, 1 if release else 0, RECOVERY_S)
+    assert ("does not stay up" if release else "former: stopped") in said
 
 
 def await_pause(shop, restarts):
