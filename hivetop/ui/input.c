@@ -5,9 +5,10 @@
  * a search or a note. But if the text must be exact (`is_exact`), the field records why the text differs
  * from the input (`flaw`), and refuses Enter until the user has erased what differs.
  *
- * Pastes count as one until the user types a key. They have several lines if text follows a line end that
- * follows text. A terminal that does not mark pastes sends a line end as Enter. Only after such an Enter does
- * the pace of the keys decide whether they are pasted. */
+ * Pastes count as one until the user types a character. They have several lines if text follows a line end
+ * that follows text. A key that moves the cursor or erases returns into the pasted line, so that another
+ * paste can replace a part of it. A terminal that does not mark pastes sends a line end as Enter. Only after
+ * such an Enter does the pace of the keys decide whether they are pasted. */
 #include "ui/input.h"
 
 #include <limits.h>
@@ -47,10 +48,12 @@ static enum line_result edit_field(struct layer *layer, int key)
         return LINE_NOT_MINE;
     if (find_flaw(layer) && key == KEYS_CONTROL_U) /* the part behind the cursor has to go, too */
         layer->behind = 0;
+    size_t former_bytes = strlen(layer->text);
     enum line_result result = line_key(layer->text, layer->screen->text_bytes, &layer->behind, key);
     if (result == LINE_NOT_MINE)
         return result;
-    layer->paste = PASTE_NONE;
+    bool keeps_pasted_line = layer->paste && layer->text[0] && strlen(layer->text) <= former_bytes;
+    layer->paste = keeps_pasted_line ? PASTE_IN_LINE : PASTE_NONE;
     if (strncmp(layer->text, layer->intact, strlen(layer->text)) == 0) {
         layer->flaw = NULL;
         layer->intact[0] = '\0';
@@ -91,9 +94,9 @@ static void paste_into_field(struct layer *layer, const char *text)
         char *line = strsep(&rest, "\r");
         bool is_after_line = layer->paste >= PASTE_AFTER_LINE;
         if (line[hive_text_blanks(line)]) {
+            line_insert(layer->text, layer->screen->text_bytes, layer->behind, separator);
             if (is_after_line)
                 add_flaw(layer, SEVERAL_LINES);
-            line_insert(layer->text, layer->screen->text_bytes, layer->behind, separator);
             insert_line(layer, line);
             separator = " ";
             layer->paste = PASTE_IN_LINE;

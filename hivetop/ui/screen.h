@@ -111,7 +111,7 @@ struct screen {
     void (*close)(struct ui *ui);
 };
 
-/* What a text field has received since the last typed key. */
+/* What a text field has received since the last typed character. */
 enum paste_state {
     PASTE_NONE,        /* no text */
     PASTE_IN_LINE,     /* text, and no line end after it */
@@ -130,8 +130,8 @@ struct layer {
     /* The text field, and the number of bytes between its cursor and its end. */
     char text[UI_INPUT_BYTES];
     size_t behind;
-    /* Why the text differs from the input, such as "is too long", or NULL. The flaw ends when the user has
-     * erased all but `intact`, the text from before the flaw, or more. */
+    /* Why the text differs from the input, such as "is too long", or NULL. `intact` is the text from
+     * before the flaw. The flaw ends once the text is `intact` again, or a prefix of it. */
     const char *flaw;
     char intact[UI_INPUT_BYTES];
     /* The text has a replacement character that came as input. Those of an offered text are no flaw. */

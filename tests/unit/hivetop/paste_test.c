@@ -203,6 +203,11 @@ TEST(two_lines_are_never_submitted)
             size_t cut = first_bytes + (size_t)random_below((int)gap_bytes + 1);
             char *first = hive_format("%.*s", (int)cut, text);
             paste(scene, first, is_marked);
+            if (is_marked && strchr(text + cut, '\r') && strchr(text + cut, '\r') < strchr(text, 'b')) {
+                char moves[TEXT_BYTES] = ""; /* they insert nothing, so both pastes still count as one */
+                append_some(moves, "\001\002\005\006", 0, 2);
+                type_slowly(scene, moves);
+            }
             paste(scene, text + cut, is_marked || (strchr(first, '\r') && random_below(2)));
             free(first);
         } else {
@@ -243,6 +248,25 @@ TEST(a_second_paste_can_be_erased_again)
         paste(scene, "two", is_marked);
         type_slowly(scene, "\177\177\177");
         expect_command(scene, "echo one");
+    }
+}
+
+TEST(a_second_line_can_be_erased_word_by_word)
+{
+    open_prompt(scene);
+    paste(scene, "echo a\recho b", true);
+    type_slowly(scene, "\027\027");
+    expect_command(scene, "echo a ");
+}
+
+TEST(a_part_of_a_pasted_line_can_be_replaced_by_another_paste_but_not_by_another_line)
+{
+    for (int is_new_line = 0; is_new_line < 2; is_new_line++) {
+        open_prompt(scene);
+        paste(scene, "cp a b\r", true);
+        type_slowly(scene, "\177");
+        paste(scene, is_new_line ? "\rc" : "c\r", true);
+        expect_command(scene, is_new_line ? NULL : "cp a c");
     }
 }
 
