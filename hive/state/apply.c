@@ -309,13 +309,13 @@ void fsm_begin_at(struct fsm *fsm, uint64_t index, unsigned format)
         return;
     if (format >= 1) { /* else some members may not know held tasks */
         tasks_hold(fsm);
-        instances_end_changes(fsm->tasks);
         data_on_restored(fsm);
         data_doubt_copies(fsm, index);
         drones_clear(fsm);
         kv_delete(fsm, index,
                   &(struct fsm_command){.type = FSM_KV_DELETE, .key = fsm_bytes_of(FSM_JOIN_TOKENS_KEY)},
                   &(struct fsm_result){0});
+        instances_end_changes(fsm->tasks);
     }
     log_hash->index = index;
     log_hash->hash = bytes_hash_number(log_hash->hash, index);

@@ -116,7 +116,8 @@ int artifacts_create_directory(const char *state, const char *prefix, const char
     char *runs = parent ? hive_strdup(parent) : hive_format("%s-runs", state);
     if (!parent)
         remove_old_runs(runs, prefix);
-    /* An error is left to the last call, since this one also refuses a shared folder such as /tmp. */
+    /* The result is ignored, since this call also refuses a shared folder such as /tmp. The call for
+     * `*directory` below reports any real error. */
     hive_file_make_directories(runs, 0700, NULL);
     /* Runs can have the same name in the same second: a named cluster, or checks in containers, whose pids
      * are equal. Only one of them succeeds in creating a directory. */

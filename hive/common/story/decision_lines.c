@@ -64,8 +64,8 @@ static const struct decision *open_doubt(const struct decisions *decisions, cons
     return NULL;
 }
 
-/* Returns true if the program of `end` is in a crash loop: it has ended by itself, its line has earlier ends,
- * and not only other jobs have ended in this way. */
+/* Returns true if the program of `end` has ended by itself, and did so in the same way a short while ago. A
+ * line with several ends is not enough, since the earlier ends can be those of other jobs. */
 static bool is_crash_loop(const struct decisions *decisions, const struct decision *end)
 {
     if (!has_ended_by_itself(end) || !decisions_previous_in_line(decisions, end))

@@ -120,12 +120,13 @@ const struct decision *decisions_previous_in_line(const struct decisions *decisi
 struct new_line {
     /* The decision that ends the line, and its result of decisions_previous_in_line. */
     const struct decision *last, *previous;
-    /* Starts as false. The line of `previous` corrects the line about its program that comes before it. */
+    /* True if the last line before `previous` about the same program is of another kind. Without the line of
+     * `previous`, that outdated line would be the last one about the program. It starts as false. */
     bool is_previous_a_correction;
 };
 
 /* Returns true if the line that ends with `earlier` is dropped for the new line. Call this for each line of
- * the list, the oldest first. */
+ * the list, the oldest first, since it records in `line` what the earlier lines were. */
 bool new_line_replaces(struct new_line *line, const struct decision *earlier);
 
 /* Sets the flag of each decision that ends a line at the time `now_us`. `is_last` has one for each
