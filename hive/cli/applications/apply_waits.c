@@ -238,6 +238,8 @@ static enum hive_exit await_again(struct apply *apply, size_t index)
     enum sight sight = look_at_service(apply, index, &json);
     if (sight != SIGHT_UNKNOWN)
         step->revision = hive_task_of(json).revision;
+    if (apply->wait.stage == CLI_STAGE_LAST_LOOK && sight == SIGHT_UP && !*hive_task_of(json).shortfall)
+        step->has_shortfall = false; /* it has passed during the waits */
     cJSON_Delete(json);
     step->is_ready = sight == SIGHT_UP || sight == SIGHT_CHANGED;
     if (!step->is_ready && !apply->wait.earlier_tasks)

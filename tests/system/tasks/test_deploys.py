@@ -299,6 +299,21 @@ def test_only_a_crash_fails_the_deploy_during_the_minute_of_a_recovery(shop, lat
     assert "runs, but not as wanted" in await_end(deploy, 0, RECOVERY_S)
 
 
+@pytest.mark.slow
+def test_a_shortfall_that_has_passed_by_the_last_look_does_not_count(shop):
+    """`api` runs again when the jobs end, so it only gets a warning. Its minute is over before that of the worker."""
+    api = program(0, command=["sh", "-c", "until [ -e api-broken ]; do sleep 0.05; done; exit 3"], working_dir=str(shop.folder))
+    deploy = crash_worker_during_migration(shop, api=api)
+    (shop.folder / "api-broken").touch()
+    await_(lambda: shop.task("api")["obstacle"] == "failing", "api has crashed three times")
+    (shop.folder / "api-broken").unlink()
+    await_(lambda: shop.task("api")["phase"] == "steady", "api is up again")
+    await_pause(shop, 5)
+    let_worker_recover(shop)
+    said = await_end(deploy, 0, RECOVERY_S)
+    assert "warning: api is failing" in said and said.endswith("shop is ready\n")
+
+
 def ending_api(shop, status):
     """A service that ends with this status whenever it finds the file `api-ends`."""
     script = f"until [ -e api-ends ]; do sleep 0.05; done; [ {status} != 0 ] || sleep 4; exit {status}"
