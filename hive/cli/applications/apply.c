@@ -186,7 +186,7 @@ static enum hive_exit plan(const struct apply *apply, const struct application_e
         step->action = REPLACE;
     else if (step->differences->child)
         step->action = is_once ? REPLACE : UPDATE;
-    step->was_up |= is_steady(&task);
+    step->was_up = step->action == KEEP && (step->was_up || is_steady(&task));
     /* A service is created with its first instance. */
     step->is_ready = wants_no_instances(entry);
     if (step->is_ready && (step->action == CREATE || step->action == REPLACE)) {

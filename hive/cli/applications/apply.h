@@ -18,7 +18,7 @@ struct step {
     int revision;
     bool is_taken, is_ready;
     bool has_shortfall; /* the service was up, but not as wanted, and a warning was printed */
-    bool was_up;        /* the existing service was up when this run made one of its plans */
+    bool was_up;        /* the service is unchanged, and was up when this run made one of its plans */
     bool has_ended;     /* for hive down: the task and all that depend on it have ended */
     /* The newest application_data_index() of the entry and of all that it depends on, also indirectly. */
     int64_t data_index;

@@ -222,7 +222,7 @@ static bool check_if_gone_down(struct apply *apply, size_t index)
     enum sight sight = look_at_service(apply, index, &json);
     struct hive_task service = hive_task_of(json);
     bool is_new = step->action == REPLACE || service.revision != hive_task_of(step->task).revision;
-    bool was_up = is_new ? cli_task_has_revision(json, service.revision, "good") : step->was_up;
+    bool was_up = step->was_up || (is_new && cli_task_has_revision(json, service.revision, "good"));
     bool is_down = sight == SIGHT_UNSETTLED && !is_steady(&service);
     cJSON_Delete(json);
     step->is_ready = sight == SIGHT_UP;

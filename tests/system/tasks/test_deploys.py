@@ -219,6 +219,15 @@ def test_an_apply_fails_if_its_service_is_changed_before_it_is_awaited(shop, cha
     assert "is ready" not in await_end(deploy, 6).replace("is ready, and", "")
 
 
+@pytest.mark.slow
+def test_a_service_whose_new_replicas_crash_fails_the_deploy_before_the_migration_ends(shop):
+    def web(replicas):
+        return {"web": program(0, command=["sh", "-c", "mkdir only-one && exec sleep 600"], working_dir=str(shop.folder), replicas=replicas)}
+
+    shop.apply(*WAIT, services=web(1))
+    assert "does not stay up" in await_end(shop.start("--wait", services=web(2), jobs=shop.migration(1)), 1)
+
+
 def start_behind_fragile_api(shop):
     """Starts a deploy that has seen `api` up, and waits for `web`."""
     deploy = shop.start("--wait", services={"api": shop.fragile(), "web": shop.server(1, depends_on=["api"])})
@@ -331,15 +340,15 @@ def test_another_service_that_begins_to_crash_during_a_recovery_fails_the_deploy
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("release, replicas", [(V1_8, 1), (None, 1), (None, 2)], ids=["1.8.0 is wrong", "present", "present, scaled"])
-def test_a_worker_that_is_awaited_after_the_migration_gets_one_more_attempt(shop, release, replicas):
+@pytest.mark.parametrize("release", [V1_8, None], ids=["1.8.0 is wrong", "present"])
+def test_a_worker_that_is_awaited_after_the_migration_gets_one_more_attempt(shop, release):
     """The pruning comes before the minute of the recovery, so the timeout cannot fail it."""
     shop.finish_migrations()
     shop.apply(*WAIT, services={"worker": shop.fragile(depends_on=["migrate"]), "former": program(0)}, jobs=shop.migration(0))
     (shop.folder / "go").unlink()
     deploy = shop.start("--wait", "--prune", "--timeout=65s", client=release.program() if release else HIVE,
-                        services={"worker": shop.fragile(depends_on=["migrate"], replicas=replicas)}, jobs=shop.migration(1))
-    await_line(deploy, "worker: unchanged" if replicas == 1 else "migrate: replaced")
+                        services={"worker": shop.fragile(depends_on=["migrate"])}, jobs=shop.migration(1))
+    await_line(deploy, "worker: unchanged")
     (shop.folder / "broken").touch()
     await_pause(shop, 4)
     let_worker_recover(shop)
