@@ -17,7 +17,7 @@ import tempfile
 import pytest
 from cluster import BUILD, PATIENCE_S, ROOT, SLOWNESS, await_
 from hosts import needs_hosts, open_network
-from releases import V1_7
+from releases import V1_7, V1_8
 
 pytestmark = [needs_hosts, pytest.mark.slow]
 on_both_versions = pytest.mark.parametrize("release", [V1_7, None], ids=["1.7.0", "current"])
@@ -269,8 +269,8 @@ def test_an_old_drone_is_given_the_new_queen_during_the_restore(machine):
     assert restore.wait(3 * PATIENCE_S) == 0, machine.errors()
 
 
-@pytest.mark.parametrize("is_repeated", [True, False], ids=["repeated", "waiting"])
-def test_a_restore_warns_of_the_newer_rows_of_a_drone_that_joins_late(machine, is_repeated):
+@pytest.mark.parametrize("release, is_repeated", [(V1_8, True), (None, True), (None, False)], ids=["1.8.0", "repeated", "waiting"])
+def test_a_restore_warns_of_the_newer_rows_of_a_drone_that_joins_late(machine, release, is_repeated):
     """The backup goes to a fresh drone. The old one joins after the refusal, or while the restore waits for it."""
     drone = machine.lose_queen_of_database()
     machine.environment.update(HIVE_CONNECT="127.0.0.1:9010")
@@ -289,6 +289,9 @@ def test_a_restore_warns_of_the_newer_rows_of_a_drone_that_joins_late(machine, i
     assert restore.wait(3 * PATIENCE_S) == 0, machine.errors()
     assert re.fullmatch(r"(kept|restored) db.1 on .*\n2 tasks released\n", (machine.home / "results").read_text())
     warning = await_(lambda: machine.run("hive data").stderr, "the old drone has reported its copy")
+    if release:  # The statuses and results above are the same in 1.8.0, but the warning is missing.
+        assert warning not in machine.errors()
+        return
     assert warning in machine.errors()
     quiet, as_json = (machine.run(f"hive restore backups {WAIT} {option}") for option in ("--quiet", "--json"))
     assert quiet.stderr == as_json.stderr == warning and not quiet.stdout
