@@ -1,8 +1,10 @@
 """What is special about HTTP/2. The API itself is tested over both protocols; see BOTH_PROTOCOLS in conftest.py."""
 
 import contextlib
+import ctypes
 import itertools
 import json
+import re
 import socket
 import struct
 import subprocess
@@ -15,7 +17,7 @@ from http2 import CONTINUATION, END_HEADERS, END_STREAM, HEADERS, PING, PREFACE,
 from needs import need, open_files
 
 INTERNAL_ERROR, REFUSED_STREAM, CANCEL = 2, 7, 8
-INITIAL_WINDOW_SIZE = 4
+INITIAL_WINDOW_SIZE, NO_RFC7540_PRIORITIES = 4, 9
 
 
 @pytest.fixture
@@ -115,6 +117,39 @@ def test_an_answer_does_not_wait_behind_megabytes_of_others(shared, leader, open
     assert all(leader.is_up() for _ in range(10))  # meanwhile it sends all that the system takes
     assert session.answer(session.begin("GET", "/healthz")).status == 200
     assert sum(len(stream.body) for stream in large) < 1_000_000
+
+
+def download_together(cluster, session, headers):
+    """Requests a megabyte with each of these headers, and lets all answers begin at once. Returns the number of bytes
+    that each answer has when the first one ends. The session's window must be 0."""
+    cluster.put("large", b"x" * 1_000_000)
+    streams = [session.streams[session.begin("GET", "/kv/large", fields)] for fields in headers]
+    session.until(lambda: all(stream.status == 200 for stream in streams))
+    session.frames.update_settings({INITIAL_WINDOW_SIZE: 2**20})
+    session.until(lambda: any(stream.has_ended for stream in streams))
+    return [len(stream.body) for stream in streams]
+
+
+@pytest.mark.parametrize("count", [2, 7])
+@pytest.mark.parametrize("priority", [None, "u=0", "u=3", "u=7, i", "i=?0", "?"])
+def test_answers_of_one_urgency_take_turns(shared, leader, open_session, count, priority):
+    headers = {"priority": priority} if priority else {}
+    assert min(download_together(shared, open_session(leader, window=0), [headers] * count)) > 800_000
+
+
+def loaded_nghttp2(node):
+    """Returns the major and minor version of the library in the node's process."""
+    with open(f"/proc/{node.process.pid}/maps", encoding="utf-8") as maps:
+        library = ctypes.CDLL(re.search(r"/.*/libnghttp2\.so.*", maps.read())[0])
+    library.nghttp2_version.restype = ctypes.POINTER(ctypes.c_int)
+    return divmod(library.nghttp2_version(0)[1] >> 8, 256)
+
+
+def test_the_loaded_library_decides_on_the_kind_of_priorities(shared, leader, open_session):
+    session, is_new = open_session(leader, window=0), loaded_nghttp2(leader) >= (1, 65)
+    ordinary_bytes, _ = download_together(shared, session, [{}, {"priority": "u=0"}])
+    assert (ordinary_bytes < 200_000) == is_new
+    assert (NO_RFC7540_PRIORITIES in session.settings[0]) == is_new
 
 
 def add_costly_listing(cluster):
