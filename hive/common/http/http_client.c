@@ -43,10 +43,20 @@ static int http_failure_describe(CURLcode code, long os_error, const char **phra
 /* Of the headers and trailers of one answer. */
 #define HEAD_BYTES (300UL * 1024)
 
-#if LIBCURL_VERSION_NUM < 0x075700 /* the library that is loaded may be newer, and know them */
+/* The libcurl that is loaded can be newer or older than these headers. So every option is offered to the
+ * loaded library, which rejects the options that it does not know. Their numbers never change. */
+#if LIBCURL_VERSION_NUM < 0x075500
+#define CURLOPT_PROTOCOLS_STR ((CURLoption)10318)
+#endif
+#if LIBCURL_VERSION_NUM < 0x075700
 #define CURLOPT_CA_CACHE_TIMEOUT ((CURLoption)321)
 #define CURLOPT_QUICK_EXIT       ((CURLoption)322)
 #endif
+#if LIBCURL_VERSION_NUM < 0x081400
+#define CURLMOPT_QUICK_EXIT ((CURLMoption)21)
+#endif
+/* CURLOPT_PROTOCOLS, for libcurl before 7.85. Later headers warn about that name. */
+#define OPTION_PROTOCOL_BITS ((CURLoption)181)
 
 /* One request. */
 struct exchange {
@@ -170,9 +180,8 @@ struct hive_http_client *hive_http_client_create(void)
     if (!client->multi)
         abort(); /* out of memory or descriptors */
     curl_multi_setopt(client->multi, CURLMOPT_MAXCONNECTS, (long)HIVE_NODES);
-#if LIBCURL_VERSION_NUM >= 0x081400 /* from 8.20 on, the threads for lookups belong to the multi handle */
+    /* From libcurl 8.20 on, the threads for lookups belong to the multi handle. */
     curl_multi_setopt(client->multi, CURLMOPT_QUICK_EXIT, 1L);
-#endif
     return client;
 }
 
@@ -507,11 +516,8 @@ static void set_options(struct exchange *exchange, const struct hive_http_reques
     curl_easy_setopt(easy, CURLOPT_PRIVATE, exchange);
     curl_easy_setopt(easy, CURLOPT_URL, request->url);
     curl_easy_setopt(easy, CURLOPT_PATH_AS_IS, 1L); /* ".." can be part of a key */
-#if LIBCURL_VERSION_NUM >= 0x075500
-    curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https");
-#else
-    curl_easy_setopt(easy, CURLOPT_PROTOCOLS, (long)(CURLPROTO_HTTP | CURLPROTO_HTTPS));
-#endif
+    if (curl_easy_setopt(easy, CURLOPT_PROTOCOLS_STR, "http,https") != CURLE_OK)
+        curl_easy_setopt(easy, OPTION_PROTOCOL_BITS, (long)(CURLPROTO_HTTP | CURLPROTO_HTTPS));
     curl_easy_setopt(easy, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);
     curl_easy_setopt(easy, CURLOPT_USERAGENT, "hive/" HIVE_VERSION);
     curl_easy_setopt(easy, CURLOPT_NOPROXY, "*"); /* ignore proxies of the environment */
