@@ -430,12 +430,17 @@ install: install-target ## Install all of it under PREFIX (default /usr/local; D
 	@$(if $(wildcard $(BIN)/hive),true,$(MAKE) --no-print-directory all)
 	@$(MAKE) --no-print-directory install-programs install-library
 
+# These commands create missing folders so that all users can read them, and leave the modes of existing folders alone.
+# 'install -d' would change those modes, and the 'install -D' of uutils applies the user's umask.
+INSTALL_FOLDERS := umask 022 && mkdir -p
+INSTALL_DATA    := umask 022 && install -D -m 644
+
 # The commands below take every word for a file.
 install-path:
 	@$(if $(word 2,$(DESTDIR)$(PREFIX)x),$(error PREFIX and DESTDIR cannot contain blanks),true)
 
 install-target: install-path
-	@(umask 022; mkdir -p $(DESTDIR)$(PREFIX)/bin) 2>/dev/null && test -w $(DESTDIR)$(PREFIX)/bin || { echo "You may not write to $(DESTDIR)$(PREFIX):" \
+	@($(INSTALL_FOLDERS) $(DESTDIR)$(PREFIX)/bin) 2>/dev/null && test -w $(DESTDIR)$(PREFIX)/bin || { echo "You may not write to $(DESTDIR)$(PREFIX):" \
 	  "run 'sudo make install', or 'make install PREFIX=\$$HOME/.local'" >&2; exit 1; }
 
 # The documents, and the files that they link to. Messages and links need the paths that these have in the sources.
@@ -446,22 +451,21 @@ MANUALS := README.md SECURITY.md ARCHITECTURE.md CHANGELOG.md CONTRIBUTING.md LI
 # Earlier versions installed the pages of docs/internals one folder higher.
 install-manual: install-target
 	@rm -f $(patsubst docs/internals/%,$(DESTDIR)$(PREFIX)/share/doc/hive/docs/%,$(wildcard docs/internals/*.md))
-	@$(foreach folder,$(sort $(dir $(MANUALS))),install -D -m 644 -t $(DESTDIR)$(PREFIX)/share/doc/hive/$(folder) \
+	@$(foreach folder,$(sort $(dir $(MANUALS))),$(INSTALL_DATA) -t $(DESTDIR)$(PREFIX)/share/doc/hive/$(folder) \
 	  $(foreach file,$(MANUALS),$(if $(filter $(folder),$(dir $(file))),$(file))) &&) true
 
 install-programs: install-manual programs docs
-	@install -d $(DESTDIR)$(PREFIX)/bin
 	install -m 755 $(PROGRAMS) $(DESTDIR)$(PREFIX)/bin
 	$(if $(UNPACKED),share/packaging/install-unpacked $(DESTDIR)$(PREFIX) $(PROGRAMS),@rm -rf $(DESTDIR)$(PREFIX)/lib/hive-packages)
-	@for file in $(DOCS:$(BUILD)/%=%); do install -D -m 644 $(BUILD)/$$file $(DESTDIR)$(PREFIX)/$$file || exit 1; done
-	@install -d $(DESTDIR)$(PREFIX)/share/hive/lessons
+	@for file in $(DOCS:$(BUILD)/%=%); do $(INSTALL_DATA) $(BUILD)/$$file $(DESTDIR)$(PREFIX)/$$file || exit 1; done
+	@$(INSTALL_FOLDERS) $(DESTDIR)$(PREFIX)/share/hive/lessons
 	install -m 644 share/lessons/* $(DESTDIR)$(PREFIX)/share/hive/lessons
 	install -m 644 share/*.schema.json $(DESTDIR)$(PREFIX)/share/hive
-	@install -d $(DESTDIR)$(PREFIX)/share/hive/prometheus
+	@$(INSTALL_FOLDERS) $(DESTDIR)$(PREFIX)/share/hive/prometheus
 	install -m 644 share/prometheus/* $(DESTDIR)$(PREFIX)/share/hive/prometheus
 
 install-library: install-target libraries
-	@install -d $(DESTDIR)$(PREFIX)/lib/pkgconfig $(DESTDIR)$(PREFIX)/include/hive
+	@$(INSTALL_FOLDERS) $(DESTDIR)$(PREFIX)/lib/pkgconfig $(DESTDIR)$(PREFIX)/include/hive
 	install -m 644 $(EMBED).a $(EMBED).so.$(EMBED_ABI) $(DESTDIR)$(PREFIX)/lib
 	@ln -sf libhive.so.$(EMBED_ABI) $(DESTDIR)$(PREFIX)/lib/libhive.so
 	@sed 's|^prefix=.*|prefix=$(PREFIX)|' $(BUILD)/embed/hive.pc > $(DESTDIR)$(PREFIX)/lib/pkgconfig/hive.pc

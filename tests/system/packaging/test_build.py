@@ -1,6 +1,7 @@
 """The Makefile: hardened programs, the caller's flags, quiet output, and an installation that only copies."""
 
 import os
+import random
 import re
 import shutil
 import subprocess
@@ -190,13 +191,60 @@ def test_uninstall_removes_what_was_installed_and_nothing_else(tmp_path):
     assert [path for path in tmp_path.rglob("*") if not path.is_dir()] == [own]
 
 
-def test_what_is_installed_can_be_read_by_all_users(tmp_path):
-    before = os.umask(0o077)
-    try:
-        make("install", f"PREFIX={tmp_path}/new")
-    finally:
-        os.umask(before)
-    assert [path for path in tmp_path.rglob("*") if not path.stat().st_mode & 0o004] == []
+# With -D, this imitation creates the missing folders under the caller's umask, as the install of uutils does.
+INSTALL_UNDER_UMASK = """#!/bin/sh
+for word; do
+    [ "$last" != -t ] || folder=$word
+    last=$word
+done
+[ "$1" != -D ] || mkdir -p "${folder:-${last%/*}}"
+PATH=${PATH#*:} exec install "$@"
+"""
+
+
+@pytest.fixture(params=["system", "imitated-uutils"])
+def install_under(request, tmp_path, monkeypatch):
+    """A function that installs Hive under a umask, with the headers of an unpacked libuv."""
+    if request.param == "imitated-uutils":
+        (tmp_path / "install").write_text(INSTALL_UNDER_UMASK)
+        (tmp_path / "install").chmod(0o755)
+        monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
+    (tmp_path / "usr/include/uv").mkdir(parents=True)
+    for header in "uv.h", "uv/unix.h":
+        (tmp_path / "usr/include" / header).touch()
+
+    def install(umask, prefix):
+        before = os.umask(umask)
+        try:
+            make("install", f"PREFIX={prefix}")
+            subprocess.run([f"{ROOT}/share/packaging/install-unpacked", prefix, "--headers"], check=True,
+                           env={**os.environ, "HIVE_PACKAGES": str(tmp_path)})
+        finally:
+            os.umask(before)
+
+    return install
+
+
+def modes_in(prefix):
+    return {path: path.stat().st_mode & 0o7777 for path in [prefix, *prefix.rglob("*")]}
+
+
+@pytest.mark.parametrize("umask", [0o000, 0o027, 0o077], ids=oct)
+def test_what_is_installed_can_be_read_by_all_users(install_under, tmp_path, umask):
+    install_under(umask, tmp_path / "new")
+    modes = modes_in(tmp_path / "new")
+    assert modes == {path: 0o755 if path.is_dir() or path.parent.name == "bin" else 0o644 for path in modes}
+
+
+def test_folders_that_existed_keep_their_modes(install_under, tmp_path):
+    prefix, chance = tmp_path / "prefix", random.Random(1)
+    install_under(0o022, prefix)
+    shutil.rmtree(prefix / "lib/hive-packages")  # an installation may replace this folder
+    wanted = {path: chance.choice([0o700, 0o750, 0o775, 0o1777]) for path in sorted(modes_in(prefix)) if path.is_dir()}
+    for folder, mode in wanted.items():
+        folder.chmod(mode)
+    install_under(0o027, prefix)
+    assert {path: mode for path, mode in modes_in(prefix).items() if path in wanted} == wanted
 
 
 @pytest.mark.parametrize("target", ["install", "uninstall"])
