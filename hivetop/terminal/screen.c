@@ -386,6 +386,7 @@ int screen_open(struct hive_error *error)
     nodelay(keyboard, TRUE);
     define_key("\033[1;5D", KEY_SLEFT); /* Ctrl and an arrow */
     define_key("\033[1;5C", KEY_SRIGHT);
+    define_key("\033OM", KEY_ENTER); /* the keypad's Enter, which the terminfo of tmux and screen lacks */
     return 0;
 }
 

@@ -66,6 +66,9 @@ class Terminal:
     def type(self, text):
         self.tmux("send-keys", "-l", text)
 
+    def send_bytes(self, data):
+        self.tmux("send-keys", "-H", *(f"{byte:x}" for byte in data))
+
     def takes_mouse(self):
         return self.tmux("display-message", "-p", "#{mouse_any_flag}").strip() == "1"
 

@@ -190,16 +190,15 @@ def test_text_is_pasted_and_edited_in_a_field(start_local, open_terminal):
     ("C", "utf-8", "gr????e an alle ??"), ("C.UTF-8", "utf-8", "grüße an alle é"),
     ("xx_XX.UTF-8", "utf-8", "grüße an alle é"),
     ("C.UTF-8", "latin-1", "gr\ufffd\ufffde an alle \ufffd")], ids=["ascii", "utf-8", "not-installed", "invalid"])  # fmt: skip
-def test_pasted_text_is_whole_in_any_encoding(start_local, open_terminal, tmp_path, locale, encoding, shown):
+def test_pasted_text_is_whole_in_any_encoding(start_local, open_terminal, locale, encoding, shown):
     cluster = start_local(queens=1, drones=1)
     terminal = open_terminal(cluster.environment)
     terminal.start(environment=f"LC_ALL={locale}")
     terminal.await_text("leader q1")
     terminal.press("S")
     terminal.await_text("^run on a drone:")
-    (tmp_path / "text").write_bytes("grüße an alle é".encode(encoding))
-    terminal.tmux("load-buffer", str(tmp_path / "text"))
-    terminal.tmux("paste-buffer", "-p")
+    # From tmux 3.7 on, paste-buffer would escape the invalid bytes.
+    terminal.send_bytes("\033[200~grüße an alle é\033[201~".encode(encoding))
     terminal.await_text(f"^run on a drone: {re.escape(shown)}$")
 
 

@@ -107,9 +107,22 @@ def test_a_command_can_be_edited_after_an_early_enter(terminal, tmp_path, keys, 
 def test_an_ordinary_paste_is_accepted(terminal, tmp_path, keys):
     terminal.press("S")
     terminal.await_text("^run on a drone:")
-    terminal.press("-H", *(f"{byte:x}" for byte in keys.format(tmp_path).encode("latin-1")))
+    terminal.send_bytes(keys.format(tmp_path).encode("latin-1"))
     terminal.await_text("/done$")
     terminal.press("Enter")
+    await_((tmp_path / "done").exists, "the command has run")
+
+
+@pytest.mark.parametrize("term", ["tmux-256color", "screen", "xterm-256color", "vt100"])
+def test_the_enter_of_the_keypad_acts_as_enter(start_local, open_terminal, tmp_path, term):
+    terminal = open_terminal(start_local(queens=1, drones=1).environment)
+    terminal.start(environment=f"TERM={term}")
+    terminal.await_text("^ WELL")
+    terminal.press("S")
+    terminal.await_text("^run on a drone:")
+    terminal.type(f"touch {tmp_path}/done")
+    terminal.await_text("/done$")
+    terminal.press("KPEnter")
     await_((tmp_path / "done").exists, "the command has run")
 
 
