@@ -19,7 +19,8 @@ for folder in . raft1 raft src/raft1 src/raft; do
         break
     fi
 done
-[ -n "$package" ] || fail "a folder must be the Go lab of 6.824 or 6.5840, with raft/ or raft1/ beside labrpc/"
+[ -n "$package" ] ||
+    fail "a folder must be the Go lab of 6.824 or 6.5840: raft/ or raft1/ must be beside labrpc/, and define the function Make"
 command -v go >/dev/null || fail "the lab needs Go, which is not on PATH: install the package golang-go, or see go.dev"
 src=$(dirname "$package")
 cd "$package"

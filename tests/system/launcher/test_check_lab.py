@@ -285,6 +285,12 @@ def test_a_cluster_shows_the_lab_and_survives_a_restart(state, lab):
     assert [replicas.call(f"key {number}") for number in (0, 11)] == ['value "0"', 'value "11"']
 
 
+@pytest.mark.parametrize("year", [2020, 2022, 2025])
+def test_a_missing_function_make_is_named(state, tmp_path, year):
+    package = write_lab(tmp_path, year, "func Make(", "func New(")
+    assert "function Make" in state.refused("check", str(package), status=2)
+
+
 def test_what_is_missing_is_named(state, tmp_path):
     assert "raft/ or raft1/" in state.refused("check", str(tmp_path), status=2)
     assert "folder of a lab" in state.refused("check", "--no-snapshots", "true", status=2)
