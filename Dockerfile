@@ -9,8 +9,9 @@ ARG BUSYBOX=docker.io/library/busybox:stable
 
 FROM $DEBIAN AS build
 COPY . /src
-RUN cd /src && apt-get update && apt-get install -y --no-install-recommends make tmux tzdata && share/tools/install-dependencies build \
-    && make BUILD=/build static
+# One package source that fails need not matter, so only the installation can stop the build.
+RUN cd /src && { apt-get update || true; } && apt-get install -y --no-install-recommends make tmux tzdata \
+    && share/tools/install-dependencies build && make BUILD=/build static
 
 FROM $BUSYBOX
 COPY --from=build /build/static/hive /usr/local

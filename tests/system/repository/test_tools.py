@@ -2,6 +2,7 @@
 
 import hashlib
 import os
+import pathlib
 import re
 import shutil
 import subprocess
@@ -70,6 +71,25 @@ def test_sudo_names_the_way_without_a_password_and_lets_no_package_ask(tmp_path)
     assert result.returncode == 0 and "unpacked" in result.stdout, result
 
 
+def test_a_failing_source_does_not_keep_a_compiler_from_a_user_with_sudo(tmp_path):
+    sudo = 'case "$*" in *update*) exit 100; esac; echo "$*" >&2'
+    result = install(tmp_path, "apt-get", "true", cc=None, sudo=sudo)
+    assert result.returncode == 0 and re.search("apt-get install .* gcc", result.stderr), result
+
+
+@pytest.mark.parametrize("compiler, status", [("", 0), (None, 1)], ids=["compiler", "no-compiler"])
+def test_a_user_who_declines_sudo_is_asked_once(tmp_path, compiler, status):
+    result = install(tmp_path, "apt-get", LACKS_TWO, cc=compiler, unpack="", sudo="echo password >&2; exit 1",
+                     id='[ "$1" = -u ] && echo 1000 || echo users sudo')
+    assert (result.returncode, result.stderr.count("password")) == (status, 1), result
+
+
+def test_every_script_handles_a_failed_update_of_the_package_lists():
+    scripts = [pathlib.Path(ROOT, "Dockerfile"), *filter(pathlib.Path.is_file, pathlib.Path(TOOLS).iterdir())]
+    updates = [line for path in scripts for line in re.findall(r"apt-get\b.* update\b.*", path.read_text())]
+    assert updates and [line for line in updates if not re.search(r" update( -qq)? \|\| ", line)] == []
+
+
 def test_an_interrupted_unpacking_is_repeated(tmp_path):
     """The first package satisfies pkg-config, but only the second has the library."""
     clone, commands = tmp_path / "my clone", tmp_path / "commands"
@@ -112,7 +132,7 @@ class Machine:
             (folder / name).mkdir(parents=True)
         (folder / "etc/sources.list").write_text(f"deb [trusted=yes] file:{self.mirror} ./\n")
         (folder / "apt.conf").write_text(f'Dir::Etc "{folder}/etc"; Dir::State "{folder}/dpkg"; Dir::Log "{folder}";\n'
-                                         f'Dir::State::Status "{folder}/dpkg/status";\n'
+                                         f'Dir::State::Status "{folder}/dpkg/status"; Dir::Cache "{folder}";\n'
                                          f'APT::Architectures {{ "{self.native}"; "{FOREIGN}"; }};\n')
         has_libuv = f'[ -e "{self.unpacked}/usr/lib/{self.native}/libuv1-dev" ] || grep -q libuv1-dev {folder}/dpkg/status'
         for name, text in {"id": "echo 1000", "sudo": "exit 1", "pkg-config": f"[ $2 != libuv ] || {has_libuv}"}.items():
@@ -175,6 +195,36 @@ def test_the_packages_of_a_file_mirror_are_unpacked_once(machine):
     assert "make renew-packages" in machine.make()
     assert machine.versions() == {"libfoo1": "2", "libuv1-dev": "2"}
     assert machine.make() == ""
+
+
+def add_failing_source(machine, fault):
+    source, options = machine.folder / "abandoned", "" if fault == "unsigned" else "[trusted=yes]"
+    if fault != "gone":
+        source.mkdir()
+        (source / "Packages").touch()
+        expiry = "Valid-Until: Thu, 02 Jan 2020 00:00:00 UTC\n" if fault == "expired" else ""
+        (source / "Release").write_text(f"Date: Wed, 01 Jan 2020 00:00:00 UTC\n{expiry}"
+                                        f"SHA256:\n {hashlib.sha256().hexdigest()} 0 Packages\n")
+    with open(machine.folder / "etc/sources.list", "a", encoding="utf-8") as sources:
+        sources.write(f"deb {options} file:{source} ./\n")
+
+
+@pytest.mark.parametrize("fault", ["gone", "unsigned", "expired"])
+@pytest.mark.parametrize("uid", [0, 1000], ids=["root", "sudo"])
+@pytest.mark.parametrize("is_available", [True, False], ids=["available", "unavailable"])
+def test_the_installation_decides_if_a_package_source_fails(machine, fault, uid, is_available):
+    """The real apt reads the sources, but only writes down what it would install."""
+    add_failing_source(machine, fault)
+    if not is_available:
+        (machine.mirror / "Packages").write_text("")
+    commands, plan, apt = machine.folder / "commands", machine.folder / "plan", shutil.which("apt-get")
+    script(commands / "id", f'[ "$1" = -u ] && echo {uid} || echo users sudo')
+    script(commands / "sudo", '[ "$1" != -p ] || shift 2; exec "$@"')
+    script(commands / "apt-get", f'[ "$1" != install ] || exec {apt} --simulate "$@" >{plan}; exec {apt} "$@"')
+    printed = machine.run("install-dependencies", "build", status=0 if is_available else 1)
+    assert re.search("^E: .*abandoned", printed, re.MULTILINE), printed
+    assert ("Inst libuv1-dev" in plan.read_text()) == is_available
+    assert machine.versions() == {}
 
 
 def test_the_pending_update_of_another_architecture_is_left_out(machine):
