@@ -33,6 +33,8 @@
 /* The announced limit for the size of a head. Clients count 28 bytes more for each field than a node does,
  * and must not hold back a head that the node would accept. */
 #define HEADER_LIST_BYTES (HIVE_HEADER_BYTES + 64 * 28)
+/* The number of this setting in RFC 9218. Headers before nghttp2 1.48 have no name for it. */
+#define SETTINGS_NO_RFC7540_PRIORITIES 9
 
 /* libnghttp2 has this function since 1.57. Distributions have added it to earlier versions, so the version
  * number does not show whether it exists. */
@@ -42,46 +44,6 @@ __attribute__((weak)) void nghttp2_option_set_stream_reset_rate_limit(nghttp2_op
 /* Since 1.67. NOLINTNEXTLINE(readability-redundant-declaration) */
 __attribute__((weak)) void nghttp2_option_set_glitch_rate_limit(nghttp2_option *option, uint64_t burst,
                                                                 uint64_t rate);
-
-/* The priorities of RFC 9218. Headers before 1.48 lack them, but the loaded library may be newer. */
-#if NGHTTP2_VERSION_NUM < 0x013000
-#define NGHTTP2_SETTINGS_NO_RFC7540_PRIORITIES 9
-typedef struct nghttp2_extpri {
-    uint32_t urgency;
-    int inc;
-} nghttp2_extpri;
-#endif
-/* NOLINTNEXTLINE(readability-redundant-declaration) */
-__attribute__((weak)) int nghttp2_session_get_extpri_stream_priority(nghttp2_session *session,
-                                                                     nghttp2_extpri *extpri,
-                                                                     int32_t stream_id);
-/* NOLINTNEXTLINE(readability-redundant-declaration) */
-__attribute__((weak)) int nghttp2_session_change_extpri_stream_priority(nghttp2_session *session,
-                                                                        int32_t stream_id,
-                                                                        const nghttp2_extpri *extpri,
-                                                                        int ignore_client_signal);
-
-/* Returns true if the loaded library orders answers by RFC 9218, as it does from 1.65 on. Such a library
- * sends one whole answer after another, unless their streams are incremental. With older libraries, answers
- * take turns by default. */
-static bool has_rfc9218_order(void)
-{
-    return nghttp2_version(0x014100) && nghttp2_session_get_extpri_stream_priority &&
-           nghttp2_session_change_extpri_stream_priority;
-}
-
-/* Makes a stream incremental after a part of its answer was sent, so that the rest takes turns with other
- * answers. The stream keeps the urgency that its client has requested. */
-static int on_frame_sent(nghttp2_session *frames, const nghttp2_frame *frame, void *context)
-{
-    bool has_more = frame->hd.type == NGHTTP2_DATA && !(frame->hd.flags & NGHTTP2_FLAG_END_STREAM);
-    nghttp2_extpri priority = {0};
-    (void)context;
-    if (!has_more || nghttp2_session_get_extpri_stream_priority(frames, &priority, frame->hd.stream_id))
-        return 0;
-    priority.inc = 1;
-    return nghttp2_session_change_extpri_stream_priority(frames, frame->hd.stream_id, &priority, 0);
-}
 
 void session_queue(struct session *session)
 {
@@ -122,11 +84,11 @@ static void submit_settings(struct session *session, size_t streams)
         {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, (uint32_t)streams},
         {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, HEADER_LIST_BYTES},
         {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, STREAM_WINDOW_BYTES},
-        {NGHTTP2_SETTINGS_NO_RFC7540_PRIORITIES, 1}, /* without it, the library ignores on_frame_sent */
+        {SETTINGS_NO_RFC7540_PRIORITIES, 1}, /* enables the priorities that http2_turns.c sets */
     };
     size_t count = sizeof settings / sizeof *settings;
-    if (!has_rfc9218_order())
-        count--; /* the last setting would switch an older library to that order */
+    if (!http2_turns_are_needed())
+        count--; /* the last setting would stop an older library from taking turns by itself */
     session->announced_streams = streams;
     if (nghttp2_submit_settings(session->frames, NGHTTP2_FLAG_NONE, settings, count))
         abort(); /* out of memory */
@@ -162,6 +124,7 @@ static void release(struct session *session)
     http2->server->http2_sessions -= session->frames != NULL;
     nghttp2_session_del(session->frames);
     hive_buffer_finish(&session->unsent);
+    hive_buffer_finish(&session->served_ids);
     free(session);
 }
 
@@ -394,8 +357,8 @@ struct http2 *http2_start(struct hive_server *server)
         abort(); /* out of memory */
     http2->events.data = http2;
     http2_streams_set_callbacks(http2->callbacks);
-    if (has_rfc9218_order())
-        nghttp2_session_callbacks_set_on_frame_send_callback(http2->callbacks, on_frame_sent);
+    if (http2_turns_are_needed())
+        nghttp2_session_callbacks_set_on_frame_send_callback(http2->callbacks, http2_turns_on_frame_sent);
     nghttp2_option_set_no_closed_streams(http2->options, 1); /* it would keep thousands, for priorities */
     /* A client may cancel thousands of watchers. At its limit, the library would prepare a GOAWAY, but pass
      * on later requests until that is sent. */

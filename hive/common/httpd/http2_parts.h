@@ -1,4 +1,5 @@
-/* The state and the functions that http2.c (sockets) and http2_stream.c (requests) share. */
+/* The state and the functions that http2.c (sockets), http2_stream.c (requests) and http2_turns.c (the order
+ * of answers) share. */
 #ifndef HTTPD_HTTP2_PARTS_H
 #define HTTPD_HTTP2_PARTS_H
 
@@ -45,6 +46,10 @@ struct session {
      * token. */
     size_t announced_streams, exempt_count;
     bool has_token;
+    /* The id of the youngest stream when the present round of answers began, and an array of int32_t with
+     * the streams that have sent a part of their answer since then. */
+    int32_t round_last_id;
+    struct hive_buffer served_ids;
     /* Frames that the socket has not taken. */
     struct hive_buffer unsent;
     bool is_queued, is_readable, is_writable, has_hangup;
@@ -69,5 +74,10 @@ void http2_streams_serve(struct session *session);
 /* Destroys all streams of a session that is being closed, and ends their requests. */
 void http2_streams_drop(struct session *session);
 void http2_streams_free_spares(struct http2 *http2);
+
+/* Returns true if answers take turns in the loaded library only with http2_turns_on_frame_sent. */
+bool http2_turns_are_needed(void);
+/* Ends the turn of a stream that has sent a frame of its answer. `context` is the session. Returns 0. */
+int http2_turns_on_frame_sent(nghttp2_session *frames, const nghttp2_frame *frame, void *context);
 
 #endif

@@ -152,6 +152,30 @@ def test_the_loaded_library_decides_on_the_kind_of_priorities(shared, leader, op
     assert (NO_RFC7540_PRIORITIES in session.settings[0]) == is_new
 
 
+@pytest.mark.parametrize("value_bytes", [5_000, 10_000, 16_384, 30_000])
+def test_steady_reads_starve_no_download_and_no_watcher(shared, leader, open_session, value_bytes):
+    if loaded_nghttp2(leader) < (1, 65):
+        pytest.skip("older versions of nghttp2 order the answers by themselves")
+    shared.put("steady", b"x" * value_bytes)
+    shared.put("download", b"x" * 100_000)
+    session = open_session(leader)
+    session.sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)
+    watcher = session.streams[session.begin("GET", "/watch?prefix=watched")]
+    session.until(lambda: watcher.body)
+
+    def begin_read(key):
+        return session.begin("GET", f"/kv/{key}?consistency=stale")
+
+    reads = [begin_read("steady") for _ in range(200)]  # their answers exceed the buffers of the sockets
+    download = session.streams[begin_read("download")]
+    session.until(lambda: download.status)
+    shared.put("watched", b"changed")
+    for _ in range(12 * len(reads)):  # the download has seven frames, and gets one in each round
+        assert session.answer(reads.pop(0)).status == 200
+        reads.append(begin_read("steady"))
+    assert (len(download.body), b"event: put" in watcher.body) == (100_000, True)
+
+
 def add_costly_listing(cluster):
     """Returns its path."""
     for number in range(4):
