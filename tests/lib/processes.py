@@ -29,6 +29,15 @@ def is_stopped(pid):
     return state_of(pid) == "T"
 
 
+def name_of(pid):
+    """The name under which the process was started, or "" if it has ended. Its executable can have another name, as with uutils."""
+    try:
+        with open(f"/proc/{pid}/comm", encoding="utf-8") as file:
+            return file.read().strip()
+    except (FileNotFoundError, ProcessLookupError):
+        return ""
+
+
 def has_signal(pid, mask, number):
     """`mask`: a line of /proc/PID/status, such as SigBlk (blocked), SigCgt (handled) or ShdPnd (pending)."""
     with open(f"/proc/{pid}/status", encoding="utf-8") as status:

@@ -18,6 +18,12 @@ from processes import free_ports, is_alive, processes_with
 SSHD = path_of("sshd")
 
 
+def _sshd_below(parent):
+    """The pids of the processes of sshd below this one. How many of them serve a connection depends on version and user."""
+    children = subprocess.run(["pgrep", "--parent", str(parent), "^sshd"], capture_output=True, check=False).stdout
+    return [pid for child in map(int, children.split()) for pid in [child, *_sshd_below(child)]]
+
+
 class SshHosts:
     def __init__(self, directory, count=3, network=None):
         self.directory = str(directory)
@@ -68,12 +74,12 @@ class SshHosts:
     def disconnect(self, name):
         """No new connections, and an end of those that exist, as if the network had gone."""
         server = self.servers.pop(name)
-        children = subprocess.run(["ps", "-o", "pid=", "--ppid", str(server.pid)], capture_output=True, check=False).stdout
+        sessions = _sshd_below(server.pid)
         server.kill()
         server.wait()
-        for pid in children.split():
+        for pid in sessions:
             with contextlib.suppress(ProcessLookupError):  # a session that was ending
-                os.kill(int(pid), signal.SIGKILL)
+                os.kill(pid, signal.SIGKILL)
 
     def processes(self, name):
         return [pid for pid in processes_with("HIVE_TEST_HOST", self._path(name)) if is_alive(pid)]

@@ -44,6 +44,7 @@ def pytest_configure(config):
     if os.environ.pop("HIVE_BUILD_RELEASES", None):  # see tests/run
         releases.build_all()  # beside other tests, that can take longer than one test may
     os.environ.setdefault("HIVE_TLS_CA", "")  # whatever cluster this machine has joined
+    os.environ["PODMAN_IGNORE_CGROUPSV1_WARNING"] = "1"  # Podman 5 would put that warning before the output of each container
     state = tempfile.TemporaryDirectory(prefix="hive-state-")  # noqa: SIM115 (lives as long as this process)
     config.add_cleanup(state.cleanup)
     os.environ["XDG_STATE_HOME"] = state.name  # not the user's own clusters and tasks

@@ -294,8 +294,7 @@ def test_a_full_disk_is_reported(state, small_disk):
     result = state.run("--detach", "--queens", "1", "--drones", "0")
     assert result.returncode == 1 and "No space left on device" in result.stdout, result
     assert state.clusters() == []
-    with open(os.path.join(small_disk, "filler"), "wb") as filler, pytest.raises(OSError):
+    with pytest.raises(OSError, match="No space"), open(os.path.join(small_disk, "filler"), "wb") as filler:
         filler.write(b"x" * 100_000)
-        filler.flush()
     assert "No space left on device" in state.refused()
     assert state.clusters() == []

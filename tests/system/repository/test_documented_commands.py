@@ -79,7 +79,7 @@ ASSUMED = {
     "docs/your-raft.md": {"launcher check ./my-raft --only": f"$ ln -s {ROOT}/tests/lib/raft_replica.py my-raft"},
     "docs/keys.md": {
         "hive put greeting": "$ launcher --detach",
-        "hive watch --key": "$ cp $(command -v cat) reload",
+        "hive watch --key": r"$ printf '#!/bin/sh\ncat\n' >reload && chmod +x reload",
     },
     "docs/tutorial.md": {
         "hive put greeting": "$ launcher --detach",  # test_hivetop_tutorial.py presses the keys of the first part

@@ -14,6 +14,7 @@ from cluster import BUILD, HIVE, PATIENCE_S, TOKEN, Cluster, await_
 from hosts import needs_hosts, open_network
 from leak_page import preparation, steps
 from machines import Machine, commands
+from processes import name_of
 from signature import sign
 from wrong_clock import wrong_clock
 
@@ -185,7 +186,7 @@ def test_the_old_secrets_open_nothing_and_all_data_is_kept(servers):
     for key, value in keys.items():
         first.do("put", key, value)
     database = first.do("exec", "db", "--", "sh", "-c", "echo $HIVE_DATA").strip()
-    programs = [pid for pid in second._processes() if os.path.realpath(f"/proc/{pid}/exe").endswith("/sleep")]
+    programs = [pid for pid in second._processes() if name_of(pid) == "sleep"]
     sold.stop_node("drone")
     sold.stop_node("queen")
     queens_files, drones_files = sold.directory / "queen" / "tls", sold.directory / "drone" / "tls"

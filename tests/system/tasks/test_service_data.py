@@ -116,7 +116,7 @@ def test_another_user_reaches_its_data_and_nothing_else_of_the_drone(start_clust
 
         def who_enters(path):
             return [user for user in ("nobody", "daemon", "bin")
-                    if subprocess.run(["test", "-x", path], user=user, check=False).returncode == 0]  # fmt: skip
+                    if subprocess.run(["sh", "-c", 'cd "$0"', path], user=user, check=False).returncode == 0]  # fmt: skip
 
         assert who_enters(directory) == ["nobody", "daemon"]
         assert who_enters(listed[0].removesuffix(b"/files:")) == ["nobody"]
