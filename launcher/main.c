@@ -304,8 +304,9 @@ static const struct hive_command verbs[] = {
      .summary = "Stop a node or the whole cluster",
      .synopsis = "[NODE]",
      .description =
-         "Sends SIGTERM, and SIGKILL if the node is still running after 5 seconds. The node stays down until "
-         "it is restarted. Without NODE, the whole cluster ends, drones first, and its data is deleted "
+         "Sends SIGTERM, and SIGKILL if the node is still running after 5 seconds. A drone of a named "
+         "cluster gets more time, so that its programs have their whole grace period. The node stays down "
+         "until it is restarted. Without NODE, the whole cluster ends, drones first, and its data is deleted "
          "unless it has a --name. " MANY_TARGETS,
      .options = verb_options,
      .arguments_max = 1,
