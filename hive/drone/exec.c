@@ -177,7 +177,9 @@ static void stop(void *context, const char *id, uint32_t attempt)
 /* Supervisors look there for their drone. */
 static int write_drone_file(const struct exec *exec, struct hive_error *error)
 {
-    char text[96];
+    char text[96], *spared = hive_format("%s/" SUPERVISOR_SPARED_FILE, exec->directory);
+    unlink(spared); /* that file was about an earlier drone */
+    free(spared);
     struct hive_process self = hive_process_of(getpid());
     int used = snprintf(text, sizeof text, "%d %llu %lld %.16s", (int)self.pid,
                         (unsigned long long)self.started_at, (long long)exec->config->max_grace_ms,

@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <malloc.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/socket.h>
@@ -15,6 +16,7 @@
 
 #include "api/projects.h"
 #include "api/usage.h"
+#include "base/stop_signal.h"
 #include "client/survey.h"
 #include "drone/drone.h"
 #include "drone/record.h"
@@ -512,6 +514,29 @@ struct watcher {
     int end;
 };
 
+static void (*libuv_handler)(int number);
+static atomic_bool is_stop_repeated;
+
+static void record_stop_signal(int number, siginfo_t *info, void *context)
+{
+    (void)context;
+    if (stop_signal_record(info->si_code))
+        is_stop_repeated = true;
+    libuv_handler(number);
+}
+
+/* Puts record_stop_signal in front of libuv's handler for this signal, since libuv does not report how a
+ * signal was sent. libuv has one handler for all signals. */
+static void intercept_stop_signal(int number)
+{
+    struct sigaction action;
+    sigaction(number, NULL, &action);
+    libuv_handler = action.sa_handler;
+    action.sa_sigaction = record_stop_signal;
+    action.sa_flags |= SA_SIGINFO;
+    sigaction(number, &action, NULL);
+}
+
 /* SIGHUP ends the node only if its terminal was closed. SIGUSR1 changes the level of the log. */
 static void on_signal(uv_signal_t *handle, int number)
 {
@@ -591,6 +616,8 @@ static void start_watching(struct watcher *watcher, uv_loop_t *loop, const struc
         if (signals[i] != SIGHUP || watcher->hangup != HIVE_HANGUP_IGNORED)
             uv_signal_start(&watcher->signals[i], on_signal, signals[i]);
     }
+    intercept_stop_signal(SIGTERM);
+    intercept_stop_signal(SIGINT);
     pthread_sigmask(SIG_UNBLOCK, &blocked, NULL); /* the parent process may have blocked them */
     uv_timer_init(loop, &watcher->check);
     watcher->check.data = watcher;
@@ -629,13 +656,14 @@ static void look_again(uv_timer_t *timer)
 }
 
 /* Programs of a drone get their grace period. Meanwhile it answers the queens, which would otherwise start
- * them on another drone. Another signal ends that. */
+ * them on another drone. Ctrl-C or the user's second SIGTERM ends that. */
 static void end_programs(struct watcher *watcher, uv_loop_t *loop, struct node *node)
 {
     bool is_on_purpose = watcher->end > 0;
     watcher->end = 0;
+    is_stop_repeated = false; /* signals that arrive together, as from timeout(1), are one request */
     uv_timer_start(&watcher->check, look_again, PROGRAMS_MS, PROGRAMS_MS);
-    while (node->drone && !watcher->end && drone_end_programs(node->drone))
+    while (node->drone && watcher->end != SIGINT && !is_stop_repeated && drone_end_programs(node->drone))
         uv_run(loop, UV_RUN_ONCE);
     uv_timer_stop(&watcher->check);
     if (node->drone && is_on_purpose)

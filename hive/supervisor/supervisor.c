@@ -299,8 +299,9 @@ static void check_drone(struct supervisor *supervisor, int64_t now_ms)
 {
     supervisor->check_ms = now_ms + CHECK_MS;
     bool is_removed = access(supervisor->directory, F_OK) < 0 && errno == ENOENT; /* as with its cluster */
-    /* A drone that stops waits for its programs, so the launcher has killed this one. */
-    bool is_cut_short = supervisor->is_drone_stopping && is_dismissed();
+    /* A drone that stops waits for its programs, so this one was killed. Only the user's kill counts. */
+    bool is_cut_short =
+        supervisor->is_drone_stopping && is_dismissed() && !file_exists_in("..", SUPERVISOR_SPARED_FILE);
     if (is_removed || is_cut_short)
         stop_task(supervisor, REASON_DRONE_GONE, 0);
     else if (is_drone_alive(supervisor))

@@ -23,6 +23,9 @@
  * expected back. */
 #define SUPERVISOR_DRONE_FILE "drone"
 
+/* There, too: exists if the launcher has killed the last drone without a request of the user. */
+#define SUPERVISOR_SPARED_FILE "spared"
+
 /* In the task's directory, if the program is the client of a container engine: the command that removes the
  * container, as in exec_spec.h. */
 #define SUPERVISOR_REMOVAL_FILE "removal"

@@ -165,8 +165,8 @@ static void take_signals(struct event_loop *loop)
             if (loop->config->detach)
                 detach_reopen_log(loop->config->detach);
             nodes_reopen_logs(&loop->nodes);
-        } else if (taken.ssi_signo != SIGHUP || !loop->nodes.is_ending) {
-            nodes_end(&loop->nodes); /* a closed terminal does not count as a second Ctrl-C */
+        } else if (record_end_signal(&taken) || !loop->nodes.is_ending) {
+            nodes_end(&loop->nodes);
         }
     }
 }

@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "base/reason.h"
+#include "base/stop_signal.h"
 #include "control/cluster_status.h"
 #include "daemon/grace.h"
 #include "daemon/joining.h"
@@ -22,6 +23,7 @@
 #include "hive/process.h"
 #include "options/words.h"
 #include "process/children.h"
+#include "process/orphans.h"
 #include "reports/replication_events.h"
 
 /* ---- what to do with a node ---- */
@@ -535,6 +537,8 @@ static void start_node(struct nodes *nodes, size_t i, struct hive_error *error)
 static int send_signal(const struct nodes *nodes, const struct hive_cluster_file_node *node, int number)
 {
     bool is_relay = node->host || nodes->sys->program == SYSTEM_PROGRAM_WRAPPED;
+    if (number == SIGTERM)
+        return stop_signal_send(node->process);
     if (!is_relay || number != SIGKILL)
         return hive_process_signal(node->process, is_relay && number == SIGSTOP ? SIGTSTP : number);
     int result = hive_process_signal(node->process, SIGQUIT);
@@ -581,9 +585,11 @@ static int signal_node(struct nodes *nodes, size_t i, enum plan_action action, i
     struct hive_event event = {.kind = signals[action].event,
                                .time_us = before_us - hive_clock_monotonic_us()};
     add_event(nodes, i, event);
-    if (action == PLAN_KILL && plan->was_terminated && !plan->is_forced)
+    if (action == PLAN_KILL && plan->was_terminated && !plan->is_forced) {
+        orphans_spare(node->data_directory);
         report_event(nodes->report, REPORT_BAD, node->name, "did not end within %d s: killing it (pid %d)",
                      (int)((plan->extension_ms + NODES_GRACE_MS) / 1000), (int)node->process.pid);
+    }
     plan_record(plan, action, now_ms);
     return 0;
 }

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "base/stop_signal.h"
 #include "control/cluster_status.h"
 #include "control/targets.h"
 #include "daemon/experiments.h"
@@ -82,6 +83,7 @@ static void advance_load(struct operation *operation, int64_t now_ms)
 static void answer_end(struct operation *operation, int64_t now_ms)
 {
     answer_ok(operation, now_ms);
+    stop_signal_record(SI_USER); /* after 'launcher stop', a SIGTERM is the user's second request */
     if (!operation->nodes->is_ending)
         nodes_end(operation->nodes);
 }

@@ -15,6 +15,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/stop_signal.h"
 #include "hive/buffer.h"
 #include "hive/bytes.h"
 #include "hive/clock.h"
@@ -24,6 +25,7 @@
 #include "hosts/keeper.h"
 #include "options/words.h"
 #include "process/children.h"
+#include "process/orphans.h"
 
 static int fail(const char *what, const struct hive_error *error)
 {
@@ -58,10 +60,14 @@ static int take_over_signals(const int *numbers, size_t count)
     return signalfd(-1, &wanted, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
+/* Returns the next pending signal, or 0. The user's second SIGTERM is returned as SIGINT, which ends a
+ * drone's wait for its programs. */
 static int next_signal(int signals)
 {
     struct signalfd_siginfo taken;
-    return read(signals, &taken, sizeof taken) == sizeof taken ? (int)taken.ssi_signo : 0;
+    if (read(signals, &taken, sizeof taken) != sizeof taken)
+        return 0;
+    return record_end_signal(&taken) ? SIGINT : (int)taken.ssi_signo;
 }
 
 /* ---- the relay ---- */
@@ -85,7 +91,7 @@ static int signal_for_node(int received)
     size_t i = 0;
     while (i < PASSED_ON && passed_on[i].received != received)
         i++;
-    return i < PASSED_ON ? passed_on[i].sent : 0;
+    return i < PASSED_ON ? passed_on[i].sent : received;
 }
 
 /* Ends in the same way as the node. */
@@ -358,8 +364,17 @@ static void send_status(int output, int status)
     hive_file_write_all(output, bytes, sizeof bytes);
 }
 
+static void signal_node(struct hive_process node, int number)
+{
+    if (number == SIGTERM)
+        stop_signal_send(node);
+    else if (number != SIGCHLD)
+        hive_process_signal(node, number);
+}
+
 /* Returns once the node has ended and the relay has its status. */
-static void run_node(struct hive_process node, const char *keeper, int signals, int input, int output)
+static void run_node(struct hive_process node, const char *name, const char *keeper, int signals, int input,
+                     int output)
 {
     int64_t kill_ms = INT64_MAX;
     int status, last = 0;
@@ -367,8 +382,8 @@ static void run_node(struct hive_process node, const char *keeper, int signals, 
         struct pollfd descriptors[] = {{.fd = signals, .events = POLLIN},
                                        {.fd = kill_ms == INT64_MAX ? input : -1, .events = POLLIN}};
         poll(descriptors, 2, CHECK_MS);
-        while (next_signal(signals))
-            ;
+        for (int received; (received = next_signal(signals));)
+            signal_node(node, received);
         while (waitpid(node.pid, &status, WNOHANG | WUNTRACED | WCONTINUED) > 0) {
             send_status(output, status);
             if (!WIFSTOPPED(status) && !WIFCONTINUED(status))
@@ -379,7 +394,7 @@ static void run_node(struct hive_process node, const char *keeper, int signals, 
         if (descriptors[1].revents && read(input, &number, 1) == 1) {
             /* The relay can swap SIGCONT and SIGTERM; nodes_act says why their order matters. */
             if (number != SIGCONT || last != SIGTERM || hive_process_is_stopped(node))
-                hive_process_signal(node, number);
+                signal_node(node, number);
             last = number;
         } else {
             is_alone |= descriptors[1].revents != 0;
@@ -387,7 +402,10 @@ static void run_node(struct hive_process node, const char *keeper, int signals, 
         if (is_alone && kill_ms == INT64_MAX) {
             kill_ms = hive_clock_monotonic_ms() + GRACE_MS;
             hive_process_signal(node, SIGCONT);
-            hive_process_signal(node, SIGTERM);
+            stop_signal_send(node);
+            char *data = hive_format(REMOTE_DATA, name);
+            orphans_spare(data);
+            free(data);
         }
         if (hive_clock_monotonic_ms() >= kill_ms)
             hive_process_signal(node, SIGKILL);
@@ -398,7 +416,7 @@ static int agent_main(const char *keeper)
 {
     int ready = open(keeper, O_RDONLY | O_CLOEXEC), null = open("/dev/null", O_RDWR | O_CLOEXEC);
     int input = fcntl(STDIN_FILENO, F_DUPFD_CLOEXEC, 3), output = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 3);
-    int signals = take_over_signals((const int[]){SIGCHLD}, 1);
+    int signals = take_over_signals((const int[]){SIGCHLD, SIGTERM}, 2);
     struct hive_process node;
     struct hive_error error = {0};
     size_t bytes = 0;
@@ -413,7 +431,7 @@ static int agent_main(const char *keeper)
     if (start_node(order, bytes, &node, &error))
         send_status(output, W_EXITCODE(fail("cannot start the node", &error), 0));
     else
-        run_node(node, keeper, signals, input, output);
+        run_node(node, order, keeper, signals, input, output); /* the order begins with the node's name */
     free(order);
     return EXIT_SUCCESS;
 }

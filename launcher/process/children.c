@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "base/kernel.h"
+#include "base/stop_signal.h"
 #include "hive/memory.h"
 
 char *spawn_path_beside(const char *name)
@@ -63,6 +64,13 @@ int await_signals(sigset_t *before)
     return descriptor < 0 ? -errno : descriptor;
 }
 
+bool record_end_signal(const struct signalfd_siginfo *taken)
+{
+    if (taken->ssi_signo != SIGINT && taken->ssi_signo != SIGTERM)
+        return false;
+    return stop_signal_record(taken->ssi_code) || taken->ssi_signo == SIGINT;
+}
+
 bool forward_signals(int signals, struct hive_process launcher, bool *is_ending)
 {
     struct signalfd_siginfo taken;
@@ -71,8 +79,10 @@ bool forward_signals(int signals, struct hive_process launcher, bool *is_ending)
         if (taken.ssi_signo == SIGCHLD)
             continue;
         was_closed |= taken.ssi_signo == SIGHUP;
-        if (taken.ssi_signo != SIGHUP || !*is_ending)
-            hive_process_signal(launcher, taken.ssi_signo == SIGINT ? SIGINT : SIGTERM);
+        if (record_end_signal(&taken))
+            hive_process_signal(launcher, SIGINT);
+        else
+            stop_signal_send(launcher);
         *is_ending = true;
     }
     return was_closed;

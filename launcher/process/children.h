@@ -4,6 +4,7 @@
 
 #include <signal.h>
 #include <stdbool.h>
+#include <sys/signalfd.h>
 
 #include "base/spawn.h"
 #include "hive/error.h"
@@ -23,6 +24,10 @@ bool await_end(struct hive_process process, int timeout_ms);
  * or a negative errno. `before` gets the previous mask, or is NULL. Must be called before any thread starts.
  * Also ignores SIGPIPE: nodes must not be left behind because a terminal or pipe was closed. */
 int await_signals(sigset_t *before);
+
+/* Records a signal that this process has received. Returns true if the signal kills a cluster that is already
+ * stopping: that is Ctrl-C, or the user's second SIGTERM (see base/stop_signal.h). */
+bool record_end_signal(const struct signalfd_siginfo *taken);
 
 /* Forwards Ctrl-C and the like, which `signals` has received, to a launcher. A closed terminal (SIGHUP)
  * does not count as a second request to end. True if the terminal was closed. */

@@ -1,9 +1,10 @@
-/* Removes the file in which supervisors look for their drone: see hive/supervisor/supervisor.h. */
+/* Changes the files in which supervisors look for their drone: see hive/supervisor/supervisor.h. */
 #include "process/orphans.h"
 
 #include <dirent.h>
 #include <unistd.h>
 
+#include "hive/file.h"
 #include "hive/memory.h"
 
 void orphans_dismiss(const char *directory)
@@ -20,4 +21,11 @@ void orphans_dismiss(const char *directory)
         free(file);
     }
     closedir(nodes);
+}
+
+void orphans_spare(const char *data_directory)
+{
+    char *file = hive_format("%s/tasks/spared", data_directory);
+    hive_file_write(file, "", 0, 0600, NULL);
+    free(file);
 }

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "base/stop_signal.h"
 #include "hive/api.h"
 #include "process/ending.h"
 #include "run/artifacts.h"
@@ -166,7 +167,7 @@ static int use_cluster(const struct start *start, const char *cluster)
     int status = hive_target_find(NULL, cluster, &target, &error)
                      ? hive_options_fail(HIVE_EXIT_FAILED, &error)
                      : run_command((const struct run *)start, &cluster_file, &target, &command);
-    if (!hive_process_signal(cluster_file.launcher, SIGTERM))
+    if (!stop_signal_send(cluster_file.launcher))
         ending_await(&cluster_file, true);
     command_finish(&command);
     hive_target_finish(&target);

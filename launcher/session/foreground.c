@@ -11,6 +11,7 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "base/stop_signal.h"
 #include "hive/clock.h"
 #include "hive/options.h"
 #include "process/children.h"
@@ -44,6 +45,8 @@ static void take_signals(struct top *top)
     struct signalfd_siginfo taken;
     while (read(top->signals, &taken, sizeof taken) == sizeof taken) {
         bool is_key = console_is_key(top->console, &taken);
+        if (!is_key)
+            record_end_signal(&taken);
         if (taken.ssi_signo != SIGCHLD && !is_key && !(taken.ssi_signo == SIGHUP && top->is_ending))
             end_hivetop(top, top->is_ending);
     }
@@ -102,7 +105,7 @@ static int follow(const struct hive_cluster_file *cluster_file, int64_t lines, b
     if (lines >= 0)
         log_set_seek_end(&set, (size_t)lines);
     if (is_ending) {
-        hive_process_signal(cluster_file->launcher, SIGTERM);
+        stop_signal_send(cluster_file->launcher);
     } else {
         printf("%s runs in the background; Ctrl-C here ends it, as does closing this terminal\n",
                cluster_file->name);
@@ -122,7 +125,7 @@ static int follow(const struct hive_cluster_file *cluster_file, int64_t lines, b
     }
     if (hive_process_is_alive(cluster_file->launcher)) { /* its output was closed, but it still runs */
         if (!is_ending)
-            hive_process_signal(cluster_file->launcher, SIGTERM);
+            stop_signal_send(cluster_file->launcher);
         if (!ending_await(cluster_file, true))
             status = HIVE_EXIT_UNKNOWN;
     }

@@ -12,6 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/stop_signal.h"
 #include "hive/clock.h"
 #include "hive/cluster_file.h"
 #include "hive/memory.h"
@@ -124,6 +125,6 @@ void temporary_cluster_end(const struct temporary_cluster *cluster)
 {
     if (cluster->launcher.pid <= 0)
         return;
-    hive_process_signal(cluster->launcher, SIGTERM);
+    stop_signal_send(cluster->launcher);
     waitpid(cluster->launcher.pid, NULL, 0);
 }

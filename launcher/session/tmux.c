@@ -10,6 +10,7 @@
 #include <sys/ioctl.h>
 #include <unistd.h>
 
+#include "base/stop_signal.h"
 #include "hive/cluster_file.h"
 #include "hive/error.h"
 #include "hive/memory.h"
@@ -447,7 +448,7 @@ int tmux_run(const char *cluster)
     int result = open_all(&tmux);
     if (result) {
         tmux_close(&cluster_file);
-        hive_process_signal(cluster_file.launcher, SIGTERM);
+        stop_signal_send(cluster_file.launcher);
         ending_await(&cluster_file, true);
     } else if (is_inside) {
         printf("%s is in the windows '%s' and 'launcher'; Ctrl-C in the latter ends it\n", cluster, cluster);
@@ -496,7 +497,7 @@ int tmux_run_top_pane(const struct hive_cluster_file *cluster_file)
     }
     if (status == 0) { /* the window of the launcher then closes all others */
         printf("ending %s\n", cluster_file->name);
-        hive_process_signal(cluster_file->launcher, SIGTERM);
+        stop_signal_send(cluster_file->launcher);
         ending_await(cluster_file, true);
     }
     words_free(words.items);

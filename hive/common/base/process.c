@@ -259,3 +259,11 @@ int hive_process_signal(struct hive_process process, int signal_number)
         result = kill(process.pid, signal_number) < 0 ? -errno : 0;
     return result;
 }
+
+int process_queue_signal(struct hive_process process, int number, int value)
+{
+    bool is_same_process = hive_process_signal(process, 0) == 0;
+    if (is_same_process && sigqueue(process.pid, number, (union sigval){.sival_int = value}) == 0)
+        return 0;
+    return hive_process_signal(process, number);
+}

@@ -1,4 +1,4 @@
-/* Reads /proc/PID/stat, for the files of this folder. */
+/* The functions on processes that libhive does not install. */
 #ifndef BASE_PROCESS_H
 #define BASE_PROCESS_H
 
@@ -19,5 +19,9 @@ int process_read_stat_of_any(pid_t pid, struct process_row *row);
 
 /* Reads /proc/PID/stat into `row`, as process_read_stat_of_any does, but also returns -ESRCH for a zombie. */
 int process_read_stat(pid_t pid, struct process_row *row);
+
+/* Sends a signal like hive_process_signal, but with the code SI_QUEUE and this value. If the system cannot
+ * queue the signal, an ordinary one is sent. */
+int process_queue_signal(struct hive_process process, int number, int value);
 
 #endif
