@@ -242,6 +242,7 @@ void drone_tasks_stop(struct hive_request *request, struct node *node)
     struct task_order order = {.id = hive_request_segment(request, 0, NULL)};
     cJSON *json = answer_parse_body(request, &error);
     if (!json || hive_json_int(json, "attempt", 1, UINT32_MAX, &attempt, &error) ||
+        hive_json_int(json, "grace_ms", 0, INT64_MAX, &order.grace_ms, &error) == -EINVAL ||
         parse_leadership(json, &order, &error)) {
         hive_request_reply_problem(request, 400, "bad-request",
                                    "to stop a task, send this to a queen; a drone only takes its orders (%s)",

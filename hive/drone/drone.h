@@ -99,7 +99,7 @@ void drone_usage(struct drone *drone, struct hive_usage *usage);
 /* Runs a task if the queen may order that: see task_runner_submit. */
 void drone_do_task(struct drone *drone, struct task_order *order, task_reply *reply, void *context);
 
-/* The same for task_runner_stop_task. Of the order, only id, attempt, cluster and term are used. */
+/* The same for task_runner_stop_task. Of the order, only id, attempt, cluster, term and grace_ms are used. */
 void drone_stop_task(struct drone *drone, const struct task_order *order, task_reply *reply, void *context);
 
 /* Deletes a lasting directory. Of the order, only cluster and term are used. Returns a code of struct

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <pthread.h>
 #include <signal.h>
+#include <sys/param.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -165,11 +166,11 @@ static void start(struct task *task)
         start_now(task);
 }
 
-static void stop(void *context, const char *id, uint32_t attempt)
+static void stop(void *context, const char *id, uint32_t attempt, int64_t grace_ms)
 {
     const struct exec *exec = context;
     fetcher_cancel(exec->fetcher, id, attempt);
-    programs_signal(exec->programs, id, attempt, SIGTERM);
+    programs_signal(exec->programs, id, attempt, SIGTERM, (int)MIN(grace_ms, INT_MAX));
 }
 
 /* ---- start and stop ---- */
@@ -265,7 +266,7 @@ bool exec_end_programs(struct exec *exec)
     if (!exec || exec->config->keep_programs)
         return false;
     if (hive_clock_monotonic_ms() >= exec->end_again_ms) {
-        programs_signal(exec->programs, NULL, 0, SIGUSR2);
+        programs_signal(exec->programs, NULL, 0, SIGUSR2, 0);
         exec->end_again_ms = hive_clock_monotonic_ms() + END_AGAIN_MS;
     }
     return programs_has_any(exec->programs);

@@ -81,8 +81,9 @@ static void start(struct task *task)
 }
 
 /* Reports in the next turn of the loop: the caller holds the lock of the task runner. */
-static void stop(void *context, const char *id, uint32_t attempt)
+static void stop(void *context, const char *id, uint32_t attempt, int64_t grace_ms)
 {
+    (void)grace_ms;
     struct hollow *hollow = context;
     struct play *play;
     LIST_FOREACH(play, &hollow->plays, link)

@@ -20,6 +20,7 @@
 
 #include "base/cpu_time.h"
 #include "base/kernel.h"
+#include "base/process.h"
 #include "drone/leftovers.h"
 #include "drone/measure.h"
 #include "hive/clock.h"
@@ -504,19 +505,19 @@ void programs_adopt(struct programs *programs, struct task *task, const char *di
     report_running(program, status);
 }
 
-static void signal_supervisor(const struct program *program, int number)
+static void signal_supervisor(const struct program *program, int number, int value)
 {
-    hive_process_signal(program->supervisor, number);
+    process_queue_signal(program->supervisor, number, value);
     continue_supervisor(program);
 }
 
-void programs_signal(struct programs *programs, const char *id, uint32_t attempt, int number)
+void programs_signal(struct programs *programs, const char *id, uint32_t attempt, int number, int value)
 {
     struct program *program;
     pthread_mutex_lock(&programs->lock);
     TAILQ_FOREACH(program, &programs->running, link)
         if (!id || (program->attempt == attempt && strcmp(program->id, id) == 0))
-            signal_supervisor(program, number);
+            signal_supervisor(program, number, value);
     pthread_mutex_unlock(&programs->lock);
 }
 
@@ -527,7 +528,7 @@ bool programs_give_up(struct programs *programs, int64_t refused_ms, int64_t los
     pthread_mutex_lock(&programs->lock);
     TAILQ_FOREACH(program, &programs->running, link)
         if (!program->is_given_up && refused_ms >= task_terms_keep_ms(&program->terms, lost_ms)) {
-            signal_supervisor(program, SIGUSR2);
+            signal_supervisor(program, SIGUSR2, 0);
             program->is_given_up = has_further = true;
         }
     pthread_mutex_unlock(&programs->lock);

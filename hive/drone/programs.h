@@ -35,8 +35,8 @@ int programs_spawn(struct programs *programs, struct task *task, const char *dir
 void programs_adopt(struct programs *programs, struct task *task, const char *directory,
                     const struct task_status *status, int end);
 
-/* Sends a signal to the supervisors of one task, or of all if `id` is NULL. */
-void programs_signal(struct programs *programs, const char *id, uint32_t attempt, int number);
+/* Sends a signal with a value (supervisor.h) to the supervisors of one task, or of all if `id` is NULL. */
+void programs_signal(struct programs *programs, const char *id, uint32_t attempt, int number, int value);
 
 /* Stops the programs that may not keep running after the queens have refused the drone for `refused_ms`. The
  * limit of a program is in its terms, or else is `lost_ms`. Returns true if this call has stopped any. */

@@ -69,6 +69,7 @@ struct task {
     bool is_starting, is_ending, is_unhealthy, has_empty_data; /* see struct task_answer */
     int restarts;
     bool was_stopped; /* the driver was asked to stop it */
+    int64_t grace_ms; /* see struct task_order */
     /* Monotonic: when it finished. 0: it has not, or a queen has the result. */
     int64_t news_ms;
     char *detail;
@@ -391,7 +392,7 @@ static void stop_running(struct task *task, const char *reason)
         hive_log_info("stopping task", LOG_S("id", task->id), LOG_N("attempt", task->attempt),
                       LOG_S("reason", reason));
     task->was_stopped = true;
-    task->driver->stop(task->driver->context, task->id, task->attempt);
+    task->driver->stop(task->driver->context, task->id, task->attempt, task->grace_ms);
 }
 
 /* True if an earlier attempt of the task has not ended: then it is stopped, and a later one has to wait. Call
@@ -744,6 +745,7 @@ void task_runner_stop_task(struct task_runner *task_runner, const struct task_or
         if (task->driver == &none)
             task_runner->done--; /* this drone has never had it */
     } else if (is_known && !fsm_task_is_finished(task->state) && task->driver->stop) {
+        task->grace_ms = order->grace_ms;
         stop_running(task, "the leader requests it");
     }
     pthread_mutex_unlock(&task_runner->lock);

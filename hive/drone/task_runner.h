@@ -31,9 +31,9 @@ struct driver {
      * RUNNING if the work continues elsewhere, and with the result, then or later. */
     void (*start)(struct task *task);
 
-    /* Stops an attempt that was started, unless it has ended. Its end is reported as usual. NULL: such tasks
-     * end by themselves. Any thread. */
-    void (*stop)(void *context, const char *id, uint32_t attempt);
+    /* Stops an attempt that was started, unless it has ended. Its end is reported as usual. It gets the longer
+     * of `grace_ms` and its own grace period. NULL: such tasks end by themselves. Any thread. */
+    void (*stop)(void *context, const char *id, uint32_t attempt, int64_t grace_ms);
     void *context;
 };
 
@@ -93,6 +93,8 @@ struct task_order {
     uint64_t term;
     /* It is an instance of a service. */
     bool is_instance;
+    /* In an order to stop: the least grace period that the program gets, or 0. */
+    int64_t grace_ms;
     struct task_terms terms;
     const struct driver *driver;
     /* The driver's field, checked. Owned by the task runner after task_runner_submit. */

@@ -13,6 +13,19 @@ static void begin_order(const struct controller *controller, uint32_t attempt, s
                        attempt, controller->cluster, controller->term);
 }
 
+/* Appends the present grace period of the service to the order that stops an instance with data. The drone
+ * uses the longer of that period and the instance's own. Otherwise, the update that raises a period which is
+ * too short would cut off one more save. */
+static void append_grace(const struct fsm *fsm, uint64_t number, struct hive_buffer *body)
+{
+    struct fsm_task task, service;
+    struct policy policy;
+    if (!fsm_task_get(fsm, number, &task) || !task.slot || !fsm_task_get(fsm, task.service, &service))
+        return;
+    policy_read(&service, &policy);
+    hive_buffer_format(body, ",\"grace_ms\":%" PRId64, policy.grace_ms);
+}
+
 void control_send_stop(struct pending_request *request, const char *drone, uint64_t task, uint32_t attempt,
                        hive_http_done *done)
 {
@@ -21,6 +34,7 @@ void control_send_stop(struct pending_request *request, const char *drone, uint6
     fsm_task_id(task, id);
     snprintf(path, sizeof path, "/tasks/%s/stop", id);
     begin_order(request->controller, attempt, &body);
+    append_grace(request->controller->scheduler.fsm, task, &body);
     hive_buffer_append_text(&body, "}");
     control_send_request(request, drone, "POST", path, &body, done);
     hive_buffer_finish(&body);

@@ -48,6 +48,7 @@ void policy_read(const struct fsm_task *task, struct policy *policy)
     policy->is_start_first =
         !spec.has_data && spec.order != EXEC_STOP_FIRST && (can_run_twice || spec.order == EXEC_START_FIRST);
     policy->lost_after_ms = spec.lost_after_ms;
+    policy->grace_ms = spec.grace_ms;
     policy->format = releases[release].format;
     cJSON_Delete(json);
 }

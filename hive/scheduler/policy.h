@@ -16,6 +16,8 @@ struct policy {
     bool is_start_first;
     /* The task's own value for POLICY_LOST_AFTER_MS, or -1 if it has none. */
     int64_t lost_after_ms;
+    /* The time from the stop signal to SIGKILL. */
+    int64_t grace_ms;
     /* The first state format in which every queen that can become leader knows all fields of the task. */
     uint32_t format;
 };

@@ -82,6 +82,10 @@ struct supervisor {
     bool is_drone_stopping;
     /* Monotonic; INT64_MAX: never. */
     int64_t stop_ms, kill_ms, check_ms;
+    /* Monotonic: when the task got its first stop signal, and when its grace period ends. Both are 0 before a
+     * stop. */
+    int64_t signalled_ms, grace_end_ms;
+    bool has_killed;
     /* Until SIGKILL is sent again. */
     int64_t kill_pause_ms;
     int64_t drone_seen_ms;
@@ -114,13 +118,17 @@ static void take_engine_stop(struct supervisor *supervisor)
 
 static void stop_task(struct supervisor *supervisor, enum reason reason, int64_t grace_ms)
 {
-    int64_t kill_ms = hive_clock_monotonic_ms() + grace_ms;
+    int64_t now_ms = hive_clock_monotonic_ms(), kill_ms = now_ms + grace_ms;
     if (supervisor->reason == REASON_NONE) /* else the program's result is certain, or why it has none */
         supervisor->reason = supervisor->program ? reason : REASON_ENDED;
     supervisor->stop_ms = INT64_MAX;
     if (kill_ms >= supervisor->kill_ms)
         return;
     supervisor->kill_ms = kill_ms;
+    if (!supervisor->signalled_ms)
+        supervisor->signalled_ms = now_ms;
+    if (!supervisor->has_killed)
+        supervisor->grace_end_ms = kill_ms;
     commands_end(&supervisor->commands);
     if (supervisor->is_container) {
         stop_container(supervisor);
@@ -132,6 +140,22 @@ static void stop_task(struct supervisor *supervisor, enum reason reason, int64_t
         kill(supervisor->program, (int)supervisor->spec.stop_signal);
     supervisor->spares_others = supervisor->spec.stop_processes == EXEC_STOP_MAIN;
     hive_process_signal_descendants(0, SIGCONT); /* a stopped process receives a signal when it continues */
+}
+
+/* Returns true if the stop, which must have begun, has less than the task's own grace period. */
+static bool is_grace_shortened(const struct supervisor *supervisor)
+{
+    return supervisor->grace_end_ms - supervisor->signalled_ms < supervisor->spec.grace_ms;
+}
+
+/* Raises the task's grace period to `grace_ms`, also for a stop that is under way and was not shortened. */
+static void raise_grace(struct supervisor *supervisor, int64_t grace_ms)
+{
+    if (grace_ms <= supervisor->spec.grace_ms || supervisor->has_killed)
+        return;
+    if (supervisor->signalled_ms && !is_grace_shortened(supervisor))
+        supervisor->kill_ms = supervisor->grace_end_ms = supervisor->signalled_ms + grace_ms;
+    supervisor->spec.grace_ms = grace_ms;
 }
 
 static void stop_spared(struct supervisor *supervisor)
@@ -313,9 +337,11 @@ static void check_drone(struct supervisor *supervisor, int64_t now_ms)
 static void take_signal(struct supervisor *supervisor)
 {
     struct signalfd_siginfo info;
-    int64_t grace_ms = supervisor->spec.grace_ms;
     if (read(supervisor->signals, &info, sizeof info) != sizeof info)
         return;
+    if (info.ssi_signo == SIGTERM && info.ssi_code == SI_QUEUE)
+        raise_grace(supervisor, info.ssi_int);
+    int64_t grace_ms = supervisor->spec.grace_ms;
     if (info.ssi_signo == SIGTERM)
         stop_task(supervisor, REASON_STOPPED, grace_ms);
     if (info.ssi_signo == COMMANDS_SIGNAL && supervisor->program && supervisor->reason == REASON_NONE)
@@ -367,6 +393,7 @@ static void report_killing(struct supervisor *supervisor, bool is_killing)
 
 static void kill_task(struct supervisor *supervisor)
 {
+    supervisor->has_killed = true;
     if (!supervisor->is_container) {
         hive_process_signal_descendants(0, SIGKILL);
         cgroup_kill(supervisor->group);

@@ -2,7 +2,7 @@
  * outlives the drone, so that a new one finds the task again, and keeps the program's output and result in
  * the directory (task_directory.h).
  *
- *     SIGTERM    stop the task
+ *     SIGTERM    stop the task. The value of a queued signal is the least grace period, in ms
  *     SIGUSR1    look for new commands (commands.h)
  *     SIGUSR2    the drone is stopping: stop the task soon, and report it as lost
  *

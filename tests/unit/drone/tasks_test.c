@@ -80,8 +80,9 @@ static void start_and_wait_for_the_end(struct task *task)
 
 static char stopped[64];
 
-static void write_stopped(void *context, const char *id, uint32_t attempt)
+static void write_stopped(void *context, const char *id, uint32_t attempt, int64_t grace_ms)
 {
+    assert_int_equal(grace_ms, 0);
     assert_null(context);
     snprintf(stopped, sizeof stopped, "%s %u", id, attempt);
 }
