@@ -11,6 +11,7 @@
 #include "base/json.h"
 #include "base/text.h"
 #include "cli/progress.h"
+#include "cli/tasks/slow_stops.h"
 #include "client/joined.h"
 #include "client/known_queens.h"
 #include "hive/clock.h"
@@ -250,6 +251,7 @@ bool cli_begin(struct cli *cli, const struct hive_command *command, int argc, ch
 
 void cli_end(struct cli *cli)
 {
+    cli_slow_stops_warn(cli);
     if (is_from_environment)
         known_queens_update(&cli->target);
     hive_strings_finish(&cli->connect);

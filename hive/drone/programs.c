@@ -19,8 +19,10 @@
 #include <unistd.h>
 
 #include "base/cpu_time.h"
+#include "base/file.h"
 #include "base/kernel.h"
 #include "base/process.h"
+#include "base/released_texts.h"
 #include "drone/leftovers.h"
 #include "drone/measure.h"
 #include "hive/clock.h"
@@ -278,6 +280,17 @@ static void measure_if_due(struct programs *programs, struct program *program, s
     pthread_mutex_unlock(&programs->lock);
 }
 
+/* Logs that the task's stop was slow, if its `status` says so. A file in its directory records that, so that
+ * a later drone logs only the stops that have ended while no drone ran. */
+static void log_slow_stop(const struct task *task, const char *directory, const struct task_status *status)
+{
+    if (!hive_released_slow_stop(status->detail).text)
+        return;
+    hive_log_warning("slow stop of a task with data", LOG_S("id", task_id(task)),
+                     LOG_N("attempt", task_attempt(task)), LOG_S("detail", status->detail));
+    task_directory_write(directory, TASK_LOGGED_FILE, "", 0);
+}
+
 /* Handles the end of a supervisor: reports and archives the task's result, and frees `program`. If the result
  * cannot be read yet, or processes are left, the program stays in the list for a later call. */
 static void take_end(struct programs *programs, struct program *program)
@@ -312,6 +325,7 @@ static void take_end(struct programs *programs, struct program *program)
                                  is_left ? "its supervisor was killed, and a part of it may still run"
                                          : "its supervisor was killed, or the machine was restarted");
         }
+        log_slow_stop(program->task, program->directory, &status);
         archive_add(programs->archive, hive_strdup(program->directory));
         int64_t now_ms = hive_clock_monotonic_ms();
         if (!restarts_add(programs->restarts, program->task, program->directory, &status,
@@ -487,6 +501,8 @@ void programs_adopt(struct programs *programs, struct task *task, const char *di
                     const struct task_status *status, int end)
 {
     if (status->state != FSM_TASK_RUNNING) {
+        if (!file_exists_in(directory, TASK_LOGGED_FILE))
+            log_slow_stop(task, directory, status);
         archive_add(programs->archive, hive_strdup(directory));
         task_report_status(task, status);
         return;

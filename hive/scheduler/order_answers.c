@@ -1,15 +1,22 @@
 /* Handles a drone's answer to an order about a task. The answer is read as a report, order_outcome decides
  * what the report means, and control_take_answer acts on that. */
+#include "base/released_texts.h"
 #include "hive/clock.h"
 #include "hive/log.h"
 #include "scheduler/control.h"
 
 /* ---- deciding ---- */
 
+/* Replaces the state and the detail in `report`, but keeps the record of a slow stop. */
 static void set_end(struct drone_report *report, enum fsm_task_state state, const char *detail)
 {
+    const struct drone_report received = *report;
+    const char *slow_stop = hive_released_slow_stop(received.detail).text;
     report->state = state;
-    snprintf(report->detail, sizeof report->detail, "%s", detail);
+    if (slow_stop)
+        snprintf(report->detail, sizeof report->detail, "%s; %s", detail, slow_stop);
+    else
+        snprintf(report->detail, sizeof report->detail, "%s", detail);
 }
 
 /* Fills in `report` from a drone's answer. A task that the drone rejects, has forgotten, or has stopped

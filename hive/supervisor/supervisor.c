@@ -26,6 +26,7 @@
 
 #include "base/file.h"
 #include "base/kernel.h"
+#include "base/released_texts.h"
 #include "hive/clock.h"
 #include "hive/file.h"
 #include "hive/memory.h"
@@ -457,7 +458,6 @@ static void supervise(struct supervisor *supervisor)
             take_signal(supervisor);
     }
     report_killing(supervisor, false);
-    streams_drain(&supervisor->streams);
 }
 
 /* ---- the end ---- */
@@ -544,6 +544,26 @@ static void describe_end(const struct supervisor *supervisor, struct task_status
              supervisor->streams.error ? strerror(-supervisor->streams.error) : "");
 }
 
+/* Adds to the detail of a task with data that something had to be killed, or that the stop took more than
+ * half of the grace period. The program's exit status does not show that: a shell may have ended at once,
+ * while its child was still saving. `ended_ms` is the monotonic time at which the last process ended. */
+static void describe_slow_stop(const struct supervisor *supervisor, int64_t ended_ms,
+                               struct task_status *status)
+{
+    if (!*supervisor->data || !supervisor->signalled_ms)
+        return;
+    double took_s = (double)(ended_ms - supervisor->signalled_ms) / 1000;
+    double period_s = (double)(supervisor->grace_end_ms - supervisor->signalled_ms) / 1000;
+    size_t used = strlen(status->detail), room = sizeof status->detail - used;
+    const char *separator = used ? "; " : "";
+    const char *limit = is_grace_shortened(supervisor) ? ", as shortened by the stop of its drone" : "";
+    if (supervisor->has_killed)
+        snprintf(status->detail + used, room, "%s" SLOW_STOP_KILLED " of %g s%s", separator, period_s, limit);
+    else if (took_s > period_s / 2)
+        snprintf(status->detail + used, room, "%s" SLOW_STOP_ENDED " %.1f s of a grace period of %g s%s",
+                 separator, took_s, period_s, limit);
+}
+
 /* False if it cannot be read. */
 static bool is_empty_folder(const char *path)
 {
@@ -617,7 +637,7 @@ static int begin_or_resume(struct supervisor *supervisor)
     if (!restarts.count)
         return ports_choose(read_drone(supervisor).ports, supervisor->spec.ports, status->ports);
     status->restarts = restarts.count;
-    snprintf(status->detail, sizeof status->detail, "restarted by its drone, which reached no leader: %.300s",
+    snprintf(status->detail, sizeof status->detail, DETAIL_RESTARTED ": %.300s",
              *restarts.detail ? restarts.detail : "exit code 0");
     memcpy(status->ports, restarts.ports, sizeof status->ports);
     ports_reserve(status->ports);
@@ -690,12 +710,15 @@ static int run(struct supervisor *supervisor, mode_t mask)
     supervisor->check.began_ms = now_ms;
     if (is_running) {
         supervise(supervisor);
+        int64_t ended_ms = hive_clock_monotonic_ms();
+        streams_drain(&supervisor->streams);
         report_ending(supervisor);
         if (supervisor->is_container && supervisor->spec.check.kind)
             kill_marked(supervisor);
         cgroup_kill(supervisor->group);
         struct task_status end = supervisor->status;
         describe_end(supervisor, &end); /* while the container's id is still there */
+        describe_slow_stop(supervisor, ended_ms, &end);
         if (supervisor->is_container)
             remove_remaining_container(supervisor);
         supervisor->status = end;

@@ -12,6 +12,7 @@
  *     claimed       exists once a supervisor has begun
  *     session       the name of the program's session
  *     status        how far it has come: struct task_status
+ *     logged        exists once a drone has logged that its stop was slow
  *     output-N      standard output and error, from byte N on; the last two of these files are kept
  *     errors/       with "pipe": the output-N of standard error; see also attachment.h
  *     commands/     see commands.h
@@ -33,6 +34,7 @@
 
 #define TASK_CLUSTER_FILE "cluster"
 #define TASK_DATA_FILE    "data"
+#define TASK_LOGGED_FILE  "logged"
 #define TASK_PROJECT_FILE "project"
 
 struct task_status {

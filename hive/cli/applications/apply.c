@@ -8,6 +8,7 @@
 #include "cli/tasks/program.h"
 #include "cli/tasks/projects.h"
 #include "cli/tasks/released_forms.h"
+#include "cli/tasks/slow_stops.h"
 #include "cli/tasks/strays.h"
 #include "description/exec_spec.h"
 #include "hive/clock.h"
@@ -386,6 +387,8 @@ static void report(struct apply *apply, const char *name, const struct step *ste
 static enum hive_exit post(struct apply *apply, struct step *step, const char *change, char *body)
 {
     enum hive_exit result;
+    if (change)
+        cli_slow_stops_watch(&apply->cli, step->task);
     char *path = change ? cli_path("/tasks/", step->id, change) : hive_strdup("/submit_task");
     cJSON *answer = cli_call_json(&apply->cli, cli_post(path, body), NULL, &result);
     struct hive_task task = hive_task_of(answer);
@@ -470,6 +473,8 @@ static enum hive_exit drop(struct apply *apply, const cJSON *task, enum action a
     struct step step = {.action = action};
     snprintf(step.id, sizeof step.id, "%s", hive_task_of(task).id);
     const char *name = hive_task_of(task).name;
+    if (action == STOP && !apply->is_dry)
+        cli_slow_stops_watch(&apply->cli, task);
     enum hive_exit result = action == STOP && !apply->is_dry ? stop(apply, name, &step) : HIVE_EXIT_OK;
     if (!result)
         report(apply, name, &step);

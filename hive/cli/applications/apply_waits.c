@@ -10,6 +10,7 @@
  * looks for a service that has begun to crash meanwhile. Only a crash can fail these two. */
 #include "cli/applications/apply.h"
 #include "cli/tasks/failure.h"
+#include "cli/tasks/slow_stops.h"
 #include "hive/clock.h"
 #include "reports/data_copy.h"
 
@@ -165,6 +166,7 @@ static enum hive_exit await_success(struct apply *apply, const char *name, const
         if (result)
             break;
         result = cli_task_get(&cli, id, &task, &json);
+        cli_slow_stops_watch(&cli, json);
         if (result || hive_task_is(&task, "succeeded")) {
             cJSON_Delete(json);
             break;

@@ -9,6 +9,7 @@
 
 #include "cli/progress.h"
 #include "cli/seek.h"
+#include "cli/tasks/slow_stops.h"
 #include "hive/clock.h"
 #include "hive/memory.h"
 #include "hive/random.h"
@@ -179,6 +180,7 @@ static void stop_renewing(struct data_hold *hold)
 
 enum hive_exit data_hold_take(struct data_hold *hold, struct data_link *waiting)
 {
+    struct data_record last_user = hold->record; /* the last record in which a task used the data */
     char *body = hive_format("{\"ttl_ms\":%d}", HOLD_MS);
     enum hive_exit status = request_hold(hold, body, false, &hold->record, &hold->error);
     free(body);
@@ -189,6 +191,8 @@ enum hive_exit data_hold_take(struct data_hold *hold, struct data_link *waiting)
         return data_hold_status(hive_error_set(&hold->error, -EAGAIN, "cannot start a thread"));
     hold->is_held = true;
     while (!status) {
+        if (hold->record.is_busy)
+            last_user = hold->record;
         status = data_hold_await_current(hold);
         if (status || !hold->record.is_busy)
             break;
@@ -199,6 +203,8 @@ enum hive_exit data_hold_take(struct data_hold *hold, struct data_link *waiting)
         if (!status && waiting)
             status = data_hold_status(data_link_keep(waiting, &hold->error));
     }
+    if (last_user.is_busy && !hold->record.is_busy)
+        cli_slow_stops_warn_of(hold->cli, last_user.task);
     return status;
 }
 

@@ -2,7 +2,7 @@
  * and switch it to another copy. While data is on hold, the leader stops its instance and starts no other, so
  * that the files can be copied. state/data.c explains the terms.
  *
- * Functions that return an exit status print nothing, and set the hold's `error`. Thread: main. */
+ * Functions that return an exit status print no error, and set the hold's `error`. Thread: main. */
 #ifndef CLI_TASKS_DATA_HOLD_H
 #define CLI_TASKS_DATA_HOLD_H
 
@@ -78,7 +78,7 @@ enum hive_exit data_hold_await_confirmed(struct data_hold *hold);
 
 /* Puts the data on hold, which stops its instance, and waits until the instance has ended. The transfer
  * `waiting`, which may be NULL, is kept alive meanwhile. A thread renews the hold, so the hold expires if
- * this process dies. */
+ * this process dies. Prints a warning if the stop was slow. */
 enum hive_exit data_hold_take(struct data_hold *hold, struct data_link *waiting);
 /* Ends the hold, so that the instance can start again. Fails if the data may have been used since
  * data_hold_take(). */

@@ -7,6 +7,7 @@
 #include "base/json.h"
 #include "cli/tasks/data_hold.h"
 #include "cli/tasks/drones.h"
+#include "cli/tasks/slow_stops.h"
 #include "cli/tasks/task.h"
 #include "client/survey.h"
 #include "hive/address.h"
@@ -377,6 +378,8 @@ static enum hive_exit drain(const struct drones *drones, const struct drone_row 
         cli_notice("this data stays on %s: %s. If the machine will not return, first use 'hive data move'",
                    drone_label(drone->name, drone->hostname, drone->address), names);
     free(names);
+    if (drones->wait)
+        cli_slow_stops_watch_drone(&drones->cli, drone->address);
     char *path = cli_path("/drones/", drone->address, drones->force ? "/drain?force=1" : "/drain");
     struct hive_call call = {.method = drones->undo ? "DELETE" : "POST", .path = path, .is_keyed = true};
     cJSON_Delete(cli_call_json(&drones->cli, call, NULL, &exit_status));

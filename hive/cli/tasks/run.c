@@ -5,9 +5,11 @@
 #include <unistd.h>
 
 #include "base/json.h"
+#include "base/released_texts.h"
 #include "cli/applications/application.h"
 #include "cli/tasks/program.h"
 #include "cli/tasks/projects.h"
+#include "cli/tasks/slow_stops.h"
 #include "cli/tasks/wait.h"
 #include "hive/json.h"
 #include "hive/memory.h"
@@ -76,6 +78,8 @@ static int wait_for_program(const struct run *run, const char *id, bool may_warn
                  id);
         return CLI_NO_RESULT;
     }
+    if (hive_released_slow_stop(task.detail).text)
+        cli_slow_stops_warn_of(&run->cli, id);
     bool is_service = task.is_service;
     int exit_status = is_service ? HIVE_EXIT_OK : exit_status_of(&task);
     if (exit_status == HIVE_EXIT_OK && !is_whole) /* "hive run -w -- backup >file" */

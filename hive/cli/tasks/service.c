@@ -5,6 +5,7 @@
 #include "base/parse.h"
 #include "cli/tasks/program.h"
 #include "cli/tasks/projects.h"
+#include "cli/tasks/slow_stops.h"
 #include "cli/tasks/wait.h"
 #include "hive/json.h"
 #include "hive/memory.h"
@@ -55,6 +56,8 @@ int cli_update(const struct hive_command *command, int argc, char **argv)
              (result = cli_task_get(&run.cli, id, &task, &service)) == HIVE_EXIT_OK &&
              !(body = run.file ? cli_program_read_body(&run) : cli_program_build_body(&run, service)))
         result = HIVE_EXIT_USAGE;
+    if (run.wait)
+        cli_slow_stops_watch(&run.cli, service);
     cJSON_Delete(service);
     struct hive_error error;
     int64_t replicas = 0; /* set only by a --file */
@@ -130,13 +133,25 @@ struct changed_task {
     int replicas, revision;
 };
 
+/* Finds the id of the task that was named. With --wait, also prepares the warning about its slow stops. */
+static enum hive_exit find_task(const struct change *change, const char *name, char id[HIVE_ID_BYTES])
+{
+    cJSON *json = NULL;
+    enum hive_exit result = cli_task_find(&change->cli, name, false, id);
+    if (result == HIVE_EXIT_OK && change->wait)
+        result = cli_task_get(&change->cli, id, &(struct hive_task){0}, &json);
+    cli_slow_stops_watch(&change->cli, json);
+    cJSON_Delete(json);
+    return result;
+}
+
 /* Sends POST /tasks/ID/stop or /restart for the task that was named. */
 static enum hive_exit change_task(const struct change *change, const char *name, struct changed_task *changed)
 {
     const struct cli *cli = &change->cli;
     bool is_restart = change->is_restart;
     char *id = changed->id;
-    enum hive_exit result = cli_task_find(cli, name, false, id);
+    enum hive_exit result = find_task(change, name, id);
     if (result == HIVE_EXIT_OK && is_restart && change->wait) {
         struct hive_task task;
         cJSON_Delete(changed->before);
@@ -240,7 +255,7 @@ static int run_scale(struct change *change)
     if (strpbrk(number, "+-") || hive_parse_int(number, 0, HIVE_REPLICAS, &replicas))
         cli_fail(result, "'%s' must be a number of instances, from 0 to %d", number, HIVE_REPLICAS);
     else
-        result = cli_task_find(cli, cli->arguments.items[0], false, id);
+        result = find_task(change, cli->arguments.items[0], id);
     if (result == HIVE_EXIT_OK)
         result = set_replicas(cli, id, replicas, !change->wait);
     wait.replicas = (int)replicas;
@@ -288,7 +303,7 @@ static int run_rollback(struct change *change)
     struct cli_wait wait = cli_wait_prepare(cli, CLI_GOAL_UP);
     if (change->revision)
         snprintf(body, sizeof body, "{\"revision\":%" PRId64 "}", change->revision);
-    enum hive_exit result = cli_task_find(cli, cli->arguments.items[0], false, id);
+    enum hive_exit result = find_task(change, cli->arguments.items[0], id);
     if (result == HIVE_EXIT_OK && !change->revision)
         result = check_not_undone(cli, id);
     if (result == HIVE_EXIT_OK)

@@ -4,6 +4,7 @@
 #include <errno.h>
 
 #include "base/drone_label.h"
+#include "cli/tasks/slow_stops.h"
 #include "hive/clock.h"
 #include "hive/encoding.h"
 #include "hive/json.h"
@@ -223,6 +224,7 @@ static bool poll_task(const struct cli *cli, const char *path, cJSON **json, enu
         return true;
     cJSON_Delete(*json);
     *json = found;
+    cli_slow_stops_watch(cli, found);
     bool is_done = true;
     if (hive_task_read(found, &task, &error)) {
         *exit_status = cli_fail(HIVE_EXIT_FAILED, "the answer is not a valid task: %s", error.message);

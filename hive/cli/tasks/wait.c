@@ -6,6 +6,7 @@
 #include "base/json.h"
 #include "cli/applications/runs.h"
 #include "cli/tasks/failure.h"
+#include "cli/tasks/slow_stops.h"
 #include "cli/tasks/strays.h"
 #include "hive/clock.h"
 #include "hive/json.h"
@@ -371,6 +372,7 @@ enum hive_exit cli_wait_for_goal(struct cli_wait wait, const char *id)
         if (result)
             break;
         result = cli_task_get(cli, id, &task, &json);
+        cli_slow_stops_watch(cli, json);
         if (result == HIVE_EXIT_OK && !wait.update && wait.goal != CLI_GOAL_ENDED)
             wait.update = first = cJSON_Duplicate(json, true);
         if (result == HIVE_EXIT_OK && wait.goal != CLI_GOAL_ENDED)

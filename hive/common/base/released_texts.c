@@ -71,6 +71,14 @@ enum failure_cause hive_released_failure_cause(const char *detail)
     return CAUSE_NONE;
 }
 
+struct slow_stop hive_released_slow_stop(const char *detail)
+{
+    if (starts_with(detail, DETAIL_RESTARTED))
+        return (struct slow_stop){0};
+    const char *killed = strstr(detail, SLOW_STOP_KILLED);
+    return (struct slow_stop){.text = killed ? killed : strstr(detail, SLOW_STOP_ENDED), .is_kill = killed};
+}
+
 enum hive_reason hive_released_reason(const char *text)
 {
     for (size_t i = 0; *text && i < sizeof reasons / sizeof *reasons; i++)
