@@ -415,7 +415,7 @@ static void supervise(struct supervisor *supervisor)
         int64_t now_ms = hive_clock_monotonic_ms(), due_ms = supervisor->check_ms;
         if (supervisor->is_container && !supervisor->program && check_end(&supervisor->check))
             break;
-        if (!supervisor->program && supervisor->reason == REASON_NONE && check_end(&supervisor->check))
+        if (!supervisor->program && check_end(&supervisor->check) && supervisor->reason == REASON_NONE)
             linger(supervisor, now_ms);
         if (now_ms >= supervisor->stop_ms)
             stop_task(supervisor, REASON_TIMEOUT, supervisor->spec.grace_ms);
@@ -559,7 +559,7 @@ static void describe_slow_stop(const struct supervisor *supervisor, int64_t ende
     const char *limit = is_grace_shortened(supervisor) ? ", as shortened by the stop of its drone" : "";
     if (supervisor->has_killed)
         snprintf(status->detail + used, room, "%s" SLOW_STOP_KILLED " of %g s%s", separator, period_s, limit);
-    else if (took_s > period_s / 2)
+    else if (period_s > 0 && took_s > period_s / 2)
         snprintf(status->detail + used, room, "%s" SLOW_STOP_ENDED " %.1f s of a grace period of %g s%s",
                  separator, took_s, period_s, limit);
 }
