@@ -54,6 +54,8 @@ void cli_set_problem_type(const char *type)
 static bool is_from_environment;
 /* The command line has no --timeout, and the verb has the usual default. */
 static bool has_usual_timeout;
+/* The last call has found no leader. */
+static bool lacks_leader;
 
 /* HIVE_CONNECT may be left over from another cluster. */
 static void mention_local_cluster(void)
@@ -251,7 +253,8 @@ bool cli_begin(struct cli *cli, const struct hive_command *command, int argc, ch
 
 void cli_end(struct cli *cli)
 {
-    cli_slow_stops_warn(cli);
+    if (!lacks_leader) /* another request would only prolong the verb beyond its --timeout */
+        cli_slow_stops_warn(cli);
     if (is_from_environment)
         known_queens_update(&cli->target);
     hive_strings_finish(&cli->connect);
@@ -316,6 +319,7 @@ static enum hive_exit conclude(const struct cli *cli, struct hive_call call, enu
         cli_pause(cli_longer_pause(0));
         exit_status = hive_call(&cli->target, &call, answer, &error);
     }
+    lacks_leader = exit_status == HIVE_EXIT_UNAVAILABLE;
     if (exit_status == HIVE_EXIT_OK && !call.is_idempotent)
         has_changed = true;
     if (cli->harmless_problem && strcmp(answer->problem.type, cli->harmless_problem) == 0)

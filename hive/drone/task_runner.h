@@ -31,8 +31,8 @@ struct driver {
      * RUNNING if the work continues elsewhere, and with the result, then or later. */
     void (*start)(struct task *task);
 
-    /* Stops an attempt that was started, unless it has ended. Its end is reported as usual. It gets the longer
-     * of `grace_ms` and its own grace period. NULL: such tasks end by themselves. Any thread. */
+    /* Stops an attempt that was started, unless it has ended. Its end is reported as usual. It gets the
+     * longer of `grace_ms` and its own grace period. NULL: such tasks end by themselves. Any thread. */
     void (*stop)(void *context, const char *id, uint32_t attempt, int64_t grace_ms);
     void *context;
 };

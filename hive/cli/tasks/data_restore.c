@@ -12,6 +12,7 @@
 #include "cli/tasks/data_jobs.h"
 #include "cli/tasks/data_transfers.h"
 #include "cli/tasks/drones.h"
+#include "cli/tasks/slow_stops.h"
 #include "hive/file.h"
 #include "hive/memory.h"
 
@@ -67,6 +68,8 @@ static enum hive_exit restore(struct data_hold *hold, const struct data_archive 
                               struct data_link *target)
 {
     const struct data_record previous = hold->record;
+    if (previous.is_busy)
+        cli_slow_stops_watch_id(hold->cli, previous.task);
     data_hold_name_copy(hold, "r", &target->site);
     int result = data_link_open(target, *previous.name ? previous.name : hold->name, true, &hold->error);
     if (result == -EHOSTUNREACH)

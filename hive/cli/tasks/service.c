@@ -136,12 +136,9 @@ struct changed_task {
 /* Finds the id of the task that was named. With --wait, also prepares the warning about its slow stops. */
 static enum hive_exit find_task(const struct change *change, const char *name, char id[HIVE_ID_BYTES])
 {
-    cJSON *json = NULL;
     enum hive_exit result = cli_task_find(&change->cli, name, false, id);
     if (result == HIVE_EXIT_OK && change->wait)
-        result = cli_task_get(&change->cli, id, &(struct hive_task){0}, &json);
-    cli_slow_stops_watch(&change->cli, json);
-    cJSON_Delete(json);
+        result = cli_slow_stops_watch_id(&change->cli, id);
     return result;
 }
 

@@ -46,6 +46,15 @@ void cli_slow_stops_watch(const struct cli *cli, const cJSON *task)
     free(path);
 }
 
+enum hive_exit cli_slow_stops_watch_id(const struct cli *cli, const char *id)
+{
+    cJSON *json;
+    enum hive_exit result = cli_task_get(cli, id, &(struct hive_task){0}, &json);
+    cli_slow_stops_watch(cli, json);
+    cJSON_Delete(json);
+    return result;
+}
+
 void cli_slow_stops_watch_drone(const struct cli *cli, const char *address)
 {
     watch_listed(*cli, "/tasks?unfinished=1&" CLI_PAGE, address);

@@ -1,5 +1,5 @@
 /* Warns if a task with data was killed at the end of its grace period, or has used more than half of that
- * period. No function here changes the exit status of a verb. Thread: main. */
+ * period. A warning does not change the exit status of a verb. Thread: main. */
 #ifndef CLI_TASKS_SLOW_STOPS_H
 #define CLI_TASKS_SLOW_STOPS_H
 
@@ -9,6 +9,8 @@
  * answer to GET /tasks/ID, or NULL. Call it before a change that can stop them, and again during the wait to
  * include new instances. */
 void cli_slow_stops_watch(const struct cli *cli, const cJSON *task);
+/* Requests the task `id`, and passes it to cli_slow_stops_watch. Prints errors. */
+enum hive_exit cli_slow_stops_watch_id(const struct cli *cli, const char *id);
 /* Remembers the unfinished attempts with data on the drone at `address`. */
 void cli_slow_stops_watch_drone(const struct cli *cli, const char *address);
 

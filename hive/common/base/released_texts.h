@@ -19,11 +19,12 @@ enum failure_cause { CAUSE_NONE, CAUSE_TIMEOUT, CAUSE_CHECK, CAUSE_MEMORY, CAUSE
 /* Returns the cause in the "detail" of a failed attempt. The Raft log has no other record of that cause. */
 enum failure_cause hive_released_failure_cause(const char *detail);
 
-/* The beginnings of the last part of a "detail" if a task with data was killed at the end of its grace period,
- * or has used more than half of that period. The state has no other record of a slow stop. */
+/* The beginnings of the last part of a "detail" if a task with data was killed at the end of its grace
+ * period, or has used more than half of that period. The state has no other record of a slow stop. */
 #define SLOW_STOP_KILLED "killed at the end of its grace period"
 #define SLOW_STOP_ENDED  "its stop took"
-/* The beginning of the "detail" of an attempt that its drone has restarted. The rest is about the earlier run. */
+/* The beginning of the "detail" of an attempt that its drone has restarted. The rest is about the earlier
+ * run. */
 #define DETAIL_RESTARTED "restarted by its drone, which reached no leader"
 
 struct slow_stop {

@@ -119,6 +119,7 @@ WAITING = {
     "backup": "hive backup backups --quiet",
     "save": "hive data save db.1 db.tar --quiet",
     "move": "launcher add drone && hive data move db.1 d2 --quiet --timeout 1m",
+    "restore": "tar cf db.tar hive.yaml && hive data restore db.1 db.tar --quiet --timeout 1m",
     "stop": "hive stop db --wait --quiet",
     "stop-instance": "hive stop {instance} --wait --json",
     "restart": "hive restart db --wait --quiet",
@@ -201,6 +202,27 @@ def test_a_kill_is_recorded_if_no_command_has_requested_the_stop(shop, reason):
     else:
         os.kill(int(subprocess.check_output(["ps", "-o", "ppid=", str(shop.pid)])), signal.SIGTERM)
     shop.check_records("too-long")
+
+
+def test_a_health_check_that_hangs_does_not_make_a_stop_slow(shop):
+    shop.start()
+    check = f"cd {shop.folder}; test -e hang || exit 0; trap '' TERM; touch hangs; sleep 600"
+    shop.deploy(0, check={"command": check, "interval": "200ms", "timeout": "1m"})
+    (shop.folder / "hang").touch()
+    await_((shop.folder / "hangs").exists, "the check hangs")
+    assert shop.run("hive stop db --wait") == []
+    shop.check_records("short")
+
+
+def test_a_wait_that_ends_without_a_leader_requests_no_history(shop):
+    shop.start()
+    shop.deploy(600, 600)
+    with shop.begin("hive stop db --wait --timeout 8s") as stop:
+        shop.await_save()
+        shop.run("launcher kill q1")
+        (message,) = stop.stderr
+    assert stop.returncode == 9 and "no leader answers" in message
+    shop.run("launcher kill d1")
 
 
 def test_nothing_changes_for_a_task_without_data(shop):
