@@ -142,18 +142,21 @@ static bool keep_alive(struct watch *watch)
     return true;
 }
 
+/* Copies the next text for the client to `data`. A watcher that waits for a change, or for room in the budget
+ * for answers, holds none of that budget. Otherwise waiting watchers could use it up, and wait for ever. */
 static ssize_t read_watch(void *context, void *data, size_t bytes)
 {
     struct watch *watch = context;
     struct hive_buffer *text = &watch->feed.text;
     if (watch->sent == text->size) {
-        hive_buffer_clear(text);
-        if (text->capacity > 2 * FILL_BYTES)
-            hive_buffer_finish(text); /* the next event may be far away */
+        hive_buffer_finish(text);
         watch->sent = 0;
         hive_stream_hold(watch->stream, watch->feed.page.capacity);
-        if (!hive_stream_has_room(watch->stream, FILLED_BYTES))
+        if (!hive_stream_has_room(watch->stream, FILLED_BYTES)) {
+            watch_feed_drop_page(&watch->feed);
+            hive_stream_hold(watch->stream, 0);
             return HIVE_STREAM_WAIT;
+        }
         fill(watch);
         hive_stream_hold(watch->stream, text->capacity + watch->feed.page.capacity);
         if (!text->size && !keep_alive(watch))

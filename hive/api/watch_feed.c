@@ -167,6 +167,16 @@ void watch_feed_page_end(struct watch_feed *feed, uint64_t index, bool is_last)
         send_page(feed);
 }
 
+void watch_feed_drop_page(struct watch_feed *feed)
+{
+    if (!feed->has_page)
+        return;
+    hive_buffer_finish(&feed->page);
+    hive_buffer_finish(&feed->page_cursor);
+    feed->has_page = false;
+    feed->need = WATCH_FEED_PAGE;
+}
+
 void watch_feed_keep_alive(struct watch_feed *feed)
 {
     hive_buffer_append_text(&feed->text, ": alive\n");

@@ -51,6 +51,9 @@ bool watch_feed_read(struct watch_feed *feed, struct watch_hub *hub, struct watc
 bool watch_feed_entry(struct watch_feed *feed, const struct fsm_kv *entry);
 void watch_feed_page_end(struct watch_feed *feed, uint64_t index, bool is_last);
 
+/* Frees the page that waits for earlier changes, if there is one. The feed then needs that page again. */
+void watch_feed_drop_page(struct watch_feed *feed);
+
 /* The id from which the client has resumed is not one of this cluster: restarts with a listing. */
 void watch_feed_reject_id(struct watch_feed *feed, uint64_t index);
 

@@ -1,8 +1,13 @@
 """Deleting by prefix, more watchers than connections, and progress on a terminal."""
 
 import contextlib
+import http.client
+import json
+import random
 import socket
+import time
 
+import http2
 import pytest
 from cluster import HIVE, PATIENCE_S, TOKEN, await_, free_port, hive
 from needs import open_files
@@ -106,6 +111,75 @@ def test_watchers_get_the_spare_descriptors_and_leave_all_connections_to_others(
             receive_until(client, b"event: put")
         clients[0].close()
         await_(watch, "its place is free")
+
+
+def read_values(answer, count):
+    """Returns the next keys of a watch with their values."""
+    values = {}
+    while len(values) < count:
+        line = answer.readline()
+        assert line, "the watch has ended"
+        if line.startswith(b'data: {"key"'):
+            event = json.loads(line.removeprefix(b"data: "))
+            values[event["key"]] = event["value"]
+    return values
+
+
+@pytest.mark.parametrize("seed, is_listing", [(1, True), (2, False)])
+def test_idle_watchers_leave_the_budget_for_answers_to_others(start_cluster, seed, is_listing):
+    """Together, the watchers get more than the 128 MB for clients without the token. They begin in groups, so none is slow."""
+    generator = random.Random(seed)
+    total_bytes, count = generator.randrange(29_000, 31_000), generator.randrange(1, 9)
+    values = {f"k{number}": generator.randbytes(total_bytes // count // 2).hex() for number in range(count)}
+    watchers = 135_000_000 // total_bytes
+    descriptors = 2 * watchers + 8448
+    with open_files(descriptors), contextlib.ExitStack() as stack:
+        cluster = start_cluster(queens=1, descriptors=descriptors)
+        address = cluster.await_leader().address
+        puts = [{"op": "put", "key": key, "value": value} for key, value in values.items()]
+        index = cluster.request("POST", "/txn", {"success": puts}).json()["index"]
+        answers = []
+        while missing := watchers - len(answers):
+            clients = [http.client.HTTPConnection(address, timeout=PATIENCE_S) for _ in range(min(missing, 100))]
+            for client in clients:
+                stack.callback(client.close)
+                client.request("GET", "/watch?list=1" if is_listing else f"/watch?after={index - 1}")
+            for client in clients:
+                answers.append(client.getresponse())
+                assert read_values(answers[-1], count) == values
+        cluster.put("next", b"change")
+        for answer in answers:
+            assert read_values(answer, 1) == {"next": "change"}
+
+
+@pytest.mark.needs("h2")
+@pytest.mark.parametrize("seed", [1, 2])
+def test_listings_that_wait_for_the_budget_do_not_block_each_other(start_cluster, seed):
+    """The second page of each listing waits behind changes of the first one, and those pages together exceed the budget."""
+    generator = random.Random(seed)
+    cluster = start_cluster(queens=1)
+    cluster.put("a", b"a" * 140_000)
+    cluster.put("b", b"\x01" * generator.randrange(900_000, 1_000_000))  # six times as long in JSON
+    with contextlib.closing(http2.Session(cluster.await_leader().address, window=1000)) as session:
+        numbers = [session.begin("GET", "/watch?list=1", token=None) for _ in range(generator.randrange(24, 28))]
+        streams = [session.streams[number] for number in numbers]
+        session.until(lambda: all(stream.body for stream in streams))
+        changes = [generator.randbytes(33_000).hex().encode() for _ in range(generator.randrange(4, 8))]
+        for value in changes:
+            cluster.put("a", value)
+        cluster.put("c", b"last")
+        for number in numbers:
+            session.frames.increment_flow_control_window(2**24, number)
+        deadline = time.monotonic() + PATIENCE_S
+        for stream in streams:  # On a busy machine, the queen may reset some as slow readers.
+            while stream.reset is None and b"event: listed" not in stream.body[-1000:]:
+                assert time.monotonic() < deadline, "a watch is open, but its listing does not end"
+                session.receive()
+    bodies = [stream.body for stream in streams if stream.reset is None]
+    assert bodies
+    for body in bodies:
+        assert all(value in body for value in changes)
+        assert body.count(b'"key":"b"') == body.count(b'"value":"last"') == 1
 
 
 def test_progress_is_shown_only_on_a_terminal_and_is_erased(open_terminal, start_cluster):

@@ -313,6 +313,10 @@ static void read_page(struct client *client)
 static void pump(struct client *client, bool may_be_cut)
 {
     struct watch_feed *feed = &client->feed;
+    if (below(8) == 0) { /* the budget for answers is used up, and the watch is polled later */
+        watch_feed_drop_page(feed);
+        client->is_awake |= feed->need == WATCH_FEED_PAGE;
+    }
     if (feed->need == WATCH_FEED_PAGE)
         read_page(client);
     else if (client->is_awake)
