@@ -36,6 +36,8 @@
 /* What ncurses may have turned on; terminfo has no name for it. */
 #define MOUSE_OFF        "\033[?1006;1002;1000l"
 #define MOUSE_LAST_PLACE 222
+/* ncurses reports a key of the keypad as this plus its character. All of its own codes are lower. */
+#define KEYPAD_CODES 0x4000
 
 static SCREEN *terminal;
 static bool is_open;
@@ -337,6 +339,56 @@ static void watch_terminal(void)
     inotify_add_watch(foreign_writes, device, IN_MODIFY);
 }
 
+static int translate(int code)
+{
+    /* clang-format off */
+    static const struct {
+        int curses, key;
+    } codes[] = {
+        {KEY_UP,        KEYS_UP},
+        {KEY_DOWN,      KEYS_DOWN},
+        {KEY_LEFT,      KEYS_LEFT},
+        {KEY_RIGHT,     KEYS_RIGHT},
+        {KEY_PPAGE,     KEYS_PAGE_UP},
+        {KEY_NPAGE,     KEYS_PAGE_DOWN},
+        {KEY_HOME,      KEYS_HOME},
+        {KEY_SLEFT,     KEYS_WORD_LEFT},
+        {KEY_SRIGHT,    KEYS_WORD_RIGHT},
+        {KEY_DC,        KEYS_DELETE},
+        {KEY_END,       KEYS_END},
+        {KEY_BTAB,      KEYS_BACK_TAB},
+        {KEY_MOUSE,     KEYS_MOUSE},
+        {KEY_BACKSPACE, KEYS_BACKSPACE},
+        {KEY_ENTER,     KEYS_ENTER},
+        {KEY_RESIZE,    KEYS_RESIZE},
+    };
+    /* clang-format on */
+    for (size_t i = 0; i < sizeof codes / sizeof *codes; i++) {
+        if (codes[i].curses == code)
+            return codes[i].key;
+    }
+    return code >= KEY_F(1) && code <= KEY_F(10) ? KEYS_F1 + code - KEY_F(1) : KEYS_OTHER;
+}
+
+/* Makes ncurses report `sequence` as `code`, unless terminfo assigns it to a key that has a meaning here. */
+static void define_fallback(const char *sequence, int code)
+{
+    if (translate(key_defined(sequence)) == KEYS_OTHER)
+        define_key(sequence, code);
+}
+
+/* Defines keys that terminals send whatever their TERM is. PuTTY, for one, sends these with TERM=xterm. */
+static void define_fallbacks(void)
+{
+    define_fallback("\033[1~", KEY_HOME);
+    define_fallback("\033[4~", KEY_END);
+    for (int number = 1; number <= 4; number++)
+        define_fallback((char[]){'\033', '[', '1', (char)('0' + number), '~', '\0'}, KEY_F(number));
+    /* The keypad's comma is left out, because PuTTY sends its sequence for the plus key. */
+    for (const char *label = "0123456789.+-*/"; *label; label++)
+        define_fallback((char[]){'\033', 'O', (char)(*label - '0' + 'p'), '\0'}, KEYPAD_CODES + *label);
+}
+
 int screen_open(struct hive_error *error)
 {
     if (tcgetattr(STDOUT_FILENO, &saved.modes) || !isatty(STDIN_FILENO))
@@ -387,6 +439,7 @@ int screen_open(struct hive_error *error)
     define_key("\033[1;5D", KEY_SLEFT); /* Ctrl and an arrow */
     define_key("\033[1;5C", KEY_SRIGHT);
     define_key("\033OM", KEY_ENTER); /* the keypad's Enter, which the terminfo of tmux and screen lacks */
+    define_fallbacks();
     return 0;
 }
 
@@ -553,37 +606,6 @@ void screen_repaint(void)
 
 /* ---- input ---- */
 
-static int translate(int code)
-{
-    /* clang-format off */
-    static const struct {
-        int curses, key;
-    } codes[] = {
-        {KEY_UP,        KEYS_UP},
-        {KEY_DOWN,      KEYS_DOWN},
-        {KEY_LEFT,      KEYS_LEFT},
-        {KEY_RIGHT,     KEYS_RIGHT},
-        {KEY_PPAGE,     KEYS_PAGE_UP},
-        {KEY_NPAGE,     KEYS_PAGE_DOWN},
-        {KEY_HOME,      KEYS_HOME},
-        {KEY_SLEFT,     KEYS_WORD_LEFT},
-        {KEY_SRIGHT,    KEYS_WORD_RIGHT},
-        {KEY_DC,        KEYS_DELETE},
-        {KEY_END,       KEYS_END},
-        {KEY_BTAB,      KEYS_BACK_TAB},
-        {KEY_MOUSE,     KEYS_MOUSE},
-        {KEY_BACKSPACE, KEYS_BACKSPACE},
-        {KEY_ENTER,     KEYS_ENTER},
-        {KEY_RESIZE,    KEYS_RESIZE},
-    };
-    /* clang-format on */
-    for (size_t i = 0; i < sizeof codes / sizeof *codes; i++) {
-        if (codes[i].curses == code)
-            return codes[i].key;
-    }
-    return code >= KEY_F(1) && code <= KEY_F(10) ? KEYS_F1 + code - KEY_F(1) : KEYS_OTHER;
-}
-
 /* Adds a byte to a character. KEYS_NONE: more must follow. If the locale has only ASCII, the terminal most
  * likely sends UTF-8. */
 static int decode(int code)
@@ -619,6 +641,8 @@ static int read_code(void)
             return KEYS_NONE;
         if (code == KEY_RESIZE) /* ncurses has cut its copy of the frame */
             cells_finish(&shown);
+        if (code >= KEYPAD_CODES && !keys.is_pasting) /* in pasted text, a sequence is not a character */
+            return code - KEYPAD_CODES;
         if (code >= KEY_MIN)
             return translate(code);
         character = decode(code);

@@ -1,5 +1,8 @@
 """The prompts of hivetop run or store exactly what was given, and their replies lead to the result."""
 
+import random
+import re
+
 import pytest
 from cluster import await_, hive
 from releases import V1_7
@@ -124,6 +127,44 @@ def test_the_enter_of_the_keypad_acts_as_enter(start_local, open_terminal, tmp_p
     terminal.await_text("/done$")
     terminal.press("KPEnter")
     await_((tmp_path / "done").exists, "the command has run")
+
+
+@pytest.mark.parametrize("term", ["xterm", "xterm-256color", "screen", "linux"])
+def test_the_keypad_home_and_end_of_putty_edit_a_line(open_terminal, dead_address, term):
+    generator = random.Random(term)
+    keypad = list(zip("0123456789.+-*/", "pqrstuvwxynkmjo"))
+    generator.shuffle(keypad)
+    terminal = open_terminal()
+    terminal.start("--connect", dead_address, environment=f"TERM={term}")
+    terminal.await_text("UNKNOWN")
+    terminal.press("s", "C-u")
+    text = ""
+    for label, letter in keypad:
+        move, text = generator.choice([("\033[1~", label + text), ("\033[4~", text + label)])
+        terminal.send_bytes(f"{move}\033O{letter}".encode())
+    terminal.await_text(f"save the last hour as: {re.escape(text)}$")
+    terminal.send_bytes(b"\033[200~a\033Opb\033[201~")
+    terminal.await_text("refused: the text")
+
+
+@pytest.mark.parametrize("keys", [["[11~", "[12~", "[13~", "[14~"], ["OP", "OQ", "OR", "OS"]], ids=["putty", "xterm"])
+def test_f1_to_f4_work_with_the_terminfo_of_xterm(start_local, open_terminal, keys):
+    terminal = open_terminal(start_local(queens=1, drones=0).environment)
+    terminal.start(environment="TERM=xterm")
+    terminal.await_text("^ WELL")
+    for key, text in zip(keys, ["hivetop: keys", "Kill: kill the node", "^find", "not well"]):
+        terminal.send_bytes(f"\033{key}".encode())
+        terminal.await_text(text)
+        terminal.press("Escape")
+        await_(lambda: not re.search(text, terminal.text(), re.MULTILINE), "it is closed")
+
+
+def test_a_key_of_terminfo_keeps_its_meaning(open_terminal, dead_address):
+    terminal = open_terminal()
+    terminal.start("--connect", dead_address, environment="TERM=vt100")
+    terminal.await_text("UNKNOWN")
+    terminal.send_bytes(b"\033Ox")  # This is F10 here, and the keypad's 8 elsewhere.
+    terminal.await_prompt()
 
 
 def confirm_put(terminal, key, value):
