@@ -183,10 +183,8 @@ static bool commits(struct trial *trial, const struct campaign *campaign, int64_
  * request, and none has voted for itself in that term. */
 static bool were_free(const struct trial *trial, const struct campaign *campaign)
 {
-    for (unsigned rest = campaign->voters; rest; rest &= rest - 1)
-        if (trial->traffic.senders[FIRST_OF(rest)].candidate_term == campaign->term)
-            return false;
-    return campaign->voter_term < campaign->term;
+    unsigned rivals = traffic_candidates(&trial->traffic, campaign->term) & campaign->voters;
+    return campaign->voter_term < campaign->term && !rivals;
 }
 
 enum round_result { ROUND_WON, ROUND_REFUSED, ROUND_UNCLEAR };
@@ -218,14 +216,13 @@ static enum round_result run_round(struct trial *trial, struct campaign *campaig
             trial_highest_term(trial, campaign->voters | ONLY(candidate)) > campaign->term;
     else
         campaign->was_overtaken |= has_asked_again;
-    bool is_fair = campaign->term ? were_free(trial, campaign) : round > 0;
     bool is_refused =
         COUNT_OF(campaign->voters) - (trial->traffic.tally.refused_votes - refusals) < MAJORITY - 1;
     if (commits(trial, campaign, appends, is_refused ? SETTLE_MS : CHANCE_MS))
         return ROUND_WON;
-    /* A voter that has just voted for itself may send its refusal before its own vote requests. */
-    if (campaign->term && !were_free(trial, campaign))
-        is_fair = false;
+    /* This is judged last, because a voter that has just voted for itself may send its refusal before its
+     * own vote requests. */
+    bool is_fair = campaign->term ? were_free(trial, campaign) : round > 0;
     return have_run && is_fair && sender->appends == appends ? ROUND_REFUSED : ROUND_UNCLEAR;
 }
 

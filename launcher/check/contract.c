@@ -140,7 +140,7 @@ static void compare_terms(struct trial *trial, int from)
     int64_t *reported = &trial->contract.highest_terms[from];
     const struct minor_clause *clause =
         trial->contract.restarting & ONLY(from) ? &minor_clauses[MINOR_LOST_TERM] : &clause_of_rising_terms;
-    bool was_candidate = (int64_t)trial->traffic.senders[from].candidate_term == sent;
+    bool was_candidate = traffic_candidates(&trial->traffic, (uint64_t)sent) & ONLY(from);
     if (term < sent && term < *reported)
         warn_of_clause(trial, MINOR_LOST_TERM, clause, ONLY(from),
                        hive_format("GetState reported term %" PRId64 " after a message of term %" PRId64

@@ -121,7 +121,7 @@ static void hold_replies(struct trial *trial, int leader, unsigned followers)
 {
     trial_step(trial, "replies to r%d are held back", leader + 1);
     trial_set_links(trial, followers, followers);
-    traffic_capture(trial, followers, CAPTURE_LAST);
+    traffic_capture(trial, followers, CAPTURE_NO_ELECTION);
     clients_send(trial, PUT, 0, leader, 0); /* heartbeats may get no replies */
     TRIAL_AWAIT(trial, traffic_has_captured(trial, followers, ONLY(leader)), trial_timer_ms(trial));
     trial_expect(trial, traffic_has_captured(trial, followers, ONLY(leader)), "a follower did not reply");
@@ -160,12 +160,25 @@ void script_duplicates(struct trial *trial)
     trial_kill(trial, ONLY(trial->leader)); /* the next leader shows what a follower has stored */
 }
 
+/* Returns true if the replica `old` still leads in the term of its kept messages. If it was elected again
+ * since, the followers reject these messages by their term alone. */
+static bool leads_in_kept_term(const struct trial *trial, int old)
+{
+    const struct sender *sender = &trial->traffic.senders[old];
+    for (int to = 0; to < REPLICAS; to++) {
+        const struct captured *kept = &sender->kept[to];
+        if (kept->data.size && kept->clue.term && kept->clue.term < sender->highest_term)
+            return false;
+    }
+    return trial->leader == old;
+}
+
 /* Commits a put, kills the leader `old`, delivers its kept messages late, and reads all keys. `what` names
  * these messages. */
 static void deliver_after_put(struct trial *trial, int old, const char *what)
 {
     move_put_and_kill_leader(trial, ALL);
-    trial_expect(trial, trial->leader == old, "there was an unplanned election");
+    trial_expect(trial, leads_in_kept_term(trial, old), "there was an unplanned election");
     move_deliver_late(trial, ONLY(old), ALL, what);
     clients_require(trial, PUT, 0, ALL);
     clients_require_all(trial, GET, ALL);
@@ -213,7 +226,7 @@ void script_late_replies(struct trial *trial)
     int old = move_settle(trial, ALL), follower = move_follower(trial, 1);
     unsigned majority = move_cut_off(trial, ONLY(old) | ONLY(follower));
     int64_t before = trial->acknowledged;
-    traffic_capture(trial, ONLY(follower), CAPTURE_LAST);
+    traffic_capture(trial, ONLY(follower), CAPTURE_NO_ELECTION);
     uint64_t last = move_strand(trial, old, 0, STRANDED_PUTS) + STRANDED_PUTS - 1;
     clients_await_spread(trial, old, last);
     trial_wait(trial, trial_patience_ms(SETTLE_MS));

@@ -78,6 +78,7 @@ void script_duplicate_votes(struct trial *trial)
     unsigned pair = ONLY(candidate) | ONLY(voter);
     campaign_keep_requests(trial, ONLY(candidate), move_followers(trial, ~ONLY(candidate), MAJORITY));
     unsigned majority = move_cut_off(trial, pair);
+    int64_t appends = trial->traffic.senders[candidate].appends;
     move_duplicate(trial, pair);
     move_deliver_late(trial, ONLY(candidate), pair, "a vote request");
     clients_require_all(trial, PUT, majority);
@@ -85,8 +86,10 @@ void script_duplicate_votes(struct trial *trial)
     trial_wait(trial, SETTLE_MS);
     trial_expect(trial, trial->traffic.senders[voter].copies > 0, "the voter did not reply");
     move_duplicate(trial, 0);
-    trial_expect(trial, network_replica(trial->network, candidate).role != HIVE_RAFT_LEADER,
-                 "the candidate seemed to lead without a majority");
+    /* The appends also show a leader that has stepped down again. */
+    bool has_led = network_replica(trial->network, candidate).role == HIVE_RAFT_LEADER ||
+                   trial->traffic.senders[candidate].appends > appends;
+    trial_expect(trial, !has_led, "the candidate seemed to lead without a majority");
     trial_kill(trial, ONLY(trial->leader));
     campaign_introduce(trial, candidate, trial->alive & ~ONLY(candidate));
     clients_send(trial, GET, 1, candidate, CHANCE_MS);
@@ -191,6 +194,8 @@ void script_own_vote(struct trial *trial)
     campaign_await_replies(trial, voters & ~asked, other, CHANCE_MS);
     is_same_term &= term_of(trial, one) == term && term_of(trial, other) == term;
     trial_expect(trial, is_same_term, "the candidates were in different terms");
+    trial_expect(trial, !(traffic_candidates(&trial->traffic, term) & voters),
+                 "a voter began an election of its own");
     write_and_read_at_rivals(trial, pair);
 }
 

@@ -86,6 +86,8 @@ static bool is_wanted(const struct sender *sender, const struct transit *transit
         return transit->bytes > sender->captured[transit->to].data.size;
     case CAPTURE_ELECTION:
         return !clue_is_append(&transit->clue);
+    case CAPTURE_NO_ELECTION:
+        return !transit->clue.is_election;
     case CAPTURE_VOTE:
         return transit->clue.kind == HIVE_MESSAGE_VOTE;
     case CAPTURE_SNAPSHOT:
@@ -219,6 +221,18 @@ static void add_to_tally(struct tally *tally, const struct transit *transit)
                  clue->type, clue->numbers);
 }
 
+unsigned traffic_candidates(const struct traffic *traffic, uint64_t term)
+{
+    unsigned candidates = 0;
+    for (int replica = 0; replica < REPLICAS; replica++) {
+        const struct hive_buffer *terms = &traffic->senders[replica].candidate_terms;
+        for (size_t at = 0; at < terms->size; at += sizeof term)
+            if (memcmp(terms->data + at, &term, sizeof term) == 0)
+                candidates |= ONLY(replica);
+    }
+    return candidates;
+}
+
 static void count_sent(struct traffic *traffic, const struct transit *transit)
 {
     struct sender *sender = &traffic->senders[transit->from];
@@ -230,8 +244,8 @@ static void count_sent(struct traffic *traffic, const struct transit *transit)
     sender->answered |= ONLY(transit->to);
     if (clue->term > sender->highest_term)
         sender->highest_term = clue->term;
-    if (clue->kind == HIVE_MESSAGE_VOTE)
-        sender->candidate_term = clue->term;
+    if (clue->kind == HIVE_MESSAGE_VOTE && clue->term)
+        hive_buffer_append(&sender->candidate_terms, &clue->term, sizeof clue->term);
     if (!is_reply(clue) || !traffic->has_names)
         sender->addressed |= ONLY(transit->to);
     if (COUNT_OF(sender->addressed) == REPLICAS - 1) {
@@ -396,6 +410,7 @@ void traffic_tick(struct traffic *traffic)
 void traffic_finish(struct traffic *traffic)
 {
     for (int from = 0; from < REPLICAS; from++) {
+        hive_buffer_finish(&traffic->senders[from].candidate_terms);
         for (int to = 0; to < REPLICAS; to++) {
             hive_buffer_finish(&traffic->senders[from].captured[to].data);
             hive_buffer_finish(&traffic->senders[from].kept[to].data);

@@ -49,9 +49,10 @@ enum capture {
     CAPTURE_NONE,
     CAPTURE_LAST,
     CAPTURE_LONGEST,
-    CAPTURE_ELECTION, /* the last one that seems to be no append */
-    CAPTURE_VOTE,     /* the last request for a real vote */
-    CAPTURE_SNAPSHOT, /* the last one that is named like a snapshot */
+    CAPTURE_ELECTION,    /* the last one that seems to be no append */
+    CAPTURE_NO_ELECTION, /* the last one that is not named like a vote or a request for one */
+    CAPTURE_VOTE,        /* the last request for a real vote */
+    CAPTURE_SNAPSHOT,    /* the last one that is named like a snapshot */
 };
 
 struct sender {
@@ -61,8 +62,8 @@ struct sender {
     unsigned addressed;
     /* The replicas to which this one has sent anything since traffic_mark. */
     unsigned answered;
-    /* The last term in which the replica requested votes, or 0 if that is unknown. */
-    uint64_t candidate_term;
+    /* The term of each vote request of the replica, as an array of uint64_t. */
+    struct hive_buffer candidate_terms;
     /* The highest term in a message of the replica, or 0. */
     uint64_t highest_term;
     /* The count of the messages that this replica got, and the term in the last one, or 0. */
@@ -142,6 +143,10 @@ void traffic_finish(struct traffic *traffic);
 int traffic_take_commit(struct trial *trial, uint64_t put);
 /* Returns true if a duplicated message may have made the traced put take effect twice. */
 bool traffic_may_have_repeated(const struct trace *trace);
+
+/* Returns the set of replicas that have ever requested votes in `term`, and so have voted for themselves in
+ * that term. The set is empty for the unknown term 0. */
+unsigned traffic_candidates(const struct traffic *traffic, uint64_t term);
 
 /* Forgets to whom the replicas have sent so far, so that traffic_answered reports only later messages. */
 void traffic_mark(struct trial *trial);

@@ -83,6 +83,8 @@ STYLES = {
     "impatient": "a leader ignores a reply that has taken more than 35 ms",
     "sessions": "a put is applied only if its serial number is the highest of its client so far",
     "pre-vote": "an election begins only if a majority without a leader would vote",
+    "overtake": "just before it reads the first request of a candidate with an outdated log, a voter times out past that term",
+    "re-elect": "a leader begins another election after each put",
     "fast": "all timers are four times as fast",
     "slow": "all timers are three times as slow",
     "clock": "timers follow the clock even in a pause, and go before messages",
@@ -103,6 +105,7 @@ class Raft:
         self.waiting = {}  # index: the term and the request
         self.journal = self.load() if keeps_state else None
         self.votes, self.ticks_left, self.has_heard = [], 0, False
+        self.has_overtaken = False
         self.known_commit = 0  # in the style "slow-apply", self.commit follows it
         self.prev_index = "at" if "terse" in styles else "prev_index"
         if "apply-at-start" in bugs:
@@ -285,7 +288,10 @@ class Raft:
         copies = 1 + sum(stored >= index for stored in (self.replies if "count-replies" in self.bugs else self.match.values()))
         needed = len(self.others) + 1 if "wait-for-all" in self.bugs else self.majority - ("small-majority" in self.bugs)
         if copies >= needed and (self.log[index]["term"] == self.term or "commit-old-terms" in self.bugs):
+            has_new_put = any("value" in entry for entry in self.log[self.commit + 1:index + 1])
             self.apply(index)
+            if "re-elect" in self.styles and has_new_put:
+                return self.stand()
         has_advanced = "await-reply" in self.styles and index >= self.next[follower]
         if has_advanced:
             self.next[follower] = index + 1
@@ -372,7 +378,15 @@ class Raft:
         else:
             self.propose(request)
 
+    def overtake(self, request):
+        if not self.has_overtaken and request["last_index"] < self.commit:
+            self.has_overtaken = True
+            while self.term <= request["term"]:
+                self.stand()
+
     def take(self, message):
+        if "overtake" in self.styles and message["type"] == "request_vote":
+            self.overtake(message)
         if message.get("term", 0) > self.term:
             self.term, self.voted_for = message["term"], None
             if self.role != "leader" or "stay-leader" not in self.bugs:

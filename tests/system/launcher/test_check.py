@@ -126,6 +126,19 @@ def test_a_forgotten_vote_does_not_pass_because_the_program_starts_slowly(state)
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("scenario, bug", [("stale-follower", "any-log"), ("repaired-voter", "keep-tail")])
+def test_a_refusal_by_a_voter_that_was_a_candidate_twice_is_no_pass(state, scenario, bug):
+    runs = side_by_side(lambda _: check(state, replica(bug, "overtake"), scenario, "--timeout=1m"), range(3))
+    assert {found["result"] for found in runs} - {"not_tested"} == {"broken"}, runs
+
+
+@pytest.mark.slow
+def test_late_messages_test_nothing_if_their_leader_was_elected_again(state):
+    found = check(state, replica(style="re-elect"), "late-message", "--timeout=1m")
+    assert found["result"] == "not_tested", found
+
+
+@pytest.mark.slow
 def test_two_leaders_are_the_heading_and_the_rule_is_not_guessed(state):
     for _ in range(4):  # an election that the scenario did not plan can hide the bug
         text = run(state, "launcher", "check", "--only=two-candidates", replica("vote-twice")).stdout
