@@ -61,8 +61,10 @@ def test_ctrl_c_ends_a_command_and_the_loop_around_it(cluster, command, dead_add
 
 @pytest.mark.parametrize("command", WAITING)
 def test_nothing_stays_when_the_pipeline_has_ended(cluster, command):
-    run(cluster, f"{command} | true")
-    run(cluster, f"trap '' PIPE; {command} | true")  # as in a service of systemd
+    for prefix in "", "trap '' PIPE;":  # a service of systemd ignores SIGPIPE
+        result = run(cluster, f"set -o pipefail; {prefix} {command} | true")
+        has_lost_output = result.returncode == 1 and "cannot write to standard output" in result.stderr
+        assert result.returncode in (0, 128 + signal.SIGPIPE) or has_lost_output, result
 
 
 def test_a_launcher_ends_with_the_reader_of_its_output(state):
