@@ -120,7 +120,7 @@ def test_a_backup_to_a_target_that_hangs_fails_and_the_instance_runs(moves, tmp_
 
 @pytest.mark.parametrize("megabytes, status", [(1, 0), (80, 1)])
 def test_the_instance_starts_again_while_the_reader_of_a_pipe_pauses(moves, monkeypatch, megabytes, status):
-    """Earlier releases saved what their connection could buffer, however long the pause."""
+    """An archive that fits into the buffers of the connection is saved, however long the pause. A larger one fails."""
     table = os.urandom(1_000_000) * megabytes
     (moves.files() / "table").write_bytes(table)
     monkeypatch.setenv("LD_PRELOAD", build_library(moves.root, "minute", SHORT_MINUTE))

@@ -33,7 +33,7 @@ LOST_SOON, END_S = [*IMPATIENT, "--drone-lost", f"{3 * SLOWNESS}s"], 4 * SLOWNES
 
 
 def test_files_that_a_power_failure_has_emptied_do_not_delay_a_drone(cluster):
-    """It waited for each task that has begun without a status, one after the other."""
+    """A drone that waited for the status of each of these tasks in turn would not start in time."""
     [drone] = cluster.drones
     drone.kill()
     for number in range(1001, 1001 + 2 * int(PATIENCE_S)):
@@ -125,7 +125,7 @@ def test_a_program_that_never_was_healthy_has_not_run_if_its_supervisor_is_kille
 
 
 def test_a_drone_can_keep_its_programs_also_one_that_is_not_healthy_yet(start_cluster):
-    """The queen's request waited for that, and the drone for its answer."""
+    """The queen's request is open until the program is healthy, and the drone must end without waiting for that."""
     cluster = start_cluster(queens=1, queen_options=["--drone-lost", "60s"])
     drone = start_drone(cluster, "--on-exit", "keep")
     identity, mark = run(cluster, "--check", "false", "--", "sleep", "600")
@@ -275,7 +275,7 @@ def test_a_drone_that_gets_another_address_is_there_once_and_keeps_its_programs(
 
 
 def test_a_drone_ends_when_its_data_directory_is_removed(cluster):
-    """It failed every program within a millisecond, so it was always free and got all the others, too."""
+    """Such a drone would fail each program at once, so it would always have room and get all other programs, too."""
     identity, _ = run(cluster, "true")
     cluster.await_task(identity, "succeeded")
     remove_while_in_use(os.path.join(cluster.directory, "data1"))
