@@ -515,12 +515,12 @@ struct watcher {
 };
 
 static void (*libuv_handler)(int number);
-static atomic_bool is_stop_repeated;
+static atomic_bool is_stopping, is_stop_repeated;
 
 static void record_stop_signal(int number, siginfo_t *info, void *context)
 {
     (void)context;
-    if (stop_signal_record(info->si_code))
+    if (stop_signal_record(number, info->si_code, is_stopping))
         is_stop_repeated = true;
     libuv_handler(number);
 }
@@ -656,14 +656,13 @@ static void look_again(uv_timer_t *timer)
 }
 
 /* Programs of a drone get their grace period. Meanwhile it answers the queens, which would otherwise start
- * them on another drone. Ctrl-C or the user's second SIGTERM ends that. */
+ * them on another drone. The user's second request ends that wait (see base/stop_signal.h). */
 static void end_programs(struct watcher *watcher, uv_loop_t *loop, struct node *node)
 {
     bool is_on_purpose = watcher->end > 0;
-    watcher->end = 0;
-    is_stop_repeated = false; /* signals that arrive together, as from timeout(1), are one request */
+    is_stopping = true;
     uv_timer_start(&watcher->check, look_again, PROGRAMS_MS, PROGRAMS_MS);
-    while (node->drone && watcher->end != SIGINT && !is_stop_repeated && drone_end_programs(node->drone))
+    while (node->drone && !is_stop_repeated && drone_end_programs(node->drone))
         uv_run(loop, UV_RUN_ONCE);
     uv_timer_stop(&watcher->check);
     if (node->drone && is_on_purpose)

@@ -13,6 +13,7 @@
 #include <string.h>
 #include <sys/wait.h>
 
+#include "base/stop_signal.h"
 #include "chaos/clients.h"
 #include "chaos/faults.h"
 #include "chaos/observer.h"
@@ -341,9 +342,8 @@ static int run(struct chaos *chaos)
                                   .is_harsh = chaos->schedule.settings.is_harsh,
                                   .down = chaos->schedule.settings.down};
     struct hive_buffer trouble = {0};
-    const struct sigaction action = {.sa_handler = on_interrupt, .sa_flags = (int)SA_RESETHAND};
-    sigaction(SIGINT, &action, NULL);
-    sigaction(SIGTERM, &action, NULL);
+    stop_signal_catch(SIGINT, on_interrupt);
+    stop_signal_catch(SIGTERM, on_interrupt);
     if (control_check_links(&chaos->cluster_file, &error))
         return hive_options_fail(HIVE_EXIT_CONFLICT, &error);
     if (control_begin(&chaos->cluster_file, &error) != HIVE_EXIT_OK)

@@ -35,6 +35,7 @@
 #include <unistd.h>
 
 #include "base/state_place.h"
+#include "base/stop_signal.h"
 #include "base/user_locale.h"
 #include "chaos/schedule.h"
 #include "check/runs.h"
@@ -307,9 +308,8 @@ static int run(struct check *check)
     free(state);
     if (!is_ready)
         return hive_options_fail(HIVE_EXIT_FAILED, &error);
-    const struct sigaction action = {.sa_handler = on_interrupt, .sa_flags = (int)SA_RESETHAND};
-    sigaction(SIGINT, &action, NULL);
-    signal(SIGTERM, on_interrupt); /* timeout(1) sends SIGTERM twice */
+    stop_signal_catch(SIGINT, on_interrupt);
+    signal(SIGTERM, on_interrupt); /* the report is written after any number of these */
     hive_buffer_format(&text, "checking %d copies of %s, seed %" PRId64 "\n", REPLICAS, check->report.program,
                        check->settings.seed);
     print(check->is_json ? stderr : stdout, &text);

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "base/state_place.h"
+#include "base/stop_signal.h"
 #include "daemon/leader_watch.h"
 #include "daemon/nodes.h"
 #include "daemon/operations.h"
@@ -129,6 +130,10 @@ static int64_t save(struct event_loop *loop, int64_t now_ms)
     struct hive_error error;
     if (!nodes->is_changed)
         return INT64_MAX;
+    /* A sync can be slow. If a wrapper's copy of a signal were read late, it would count as a request. */
+    int64_t window_end_ms = nodes->ending_since_ms + STOP_SIGNAL_WINDOW_MS;
+    if (nodes->is_ending && !loop->has_ended && now_ms < window_end_ms)
+        return window_end_ms;
     if (now_ms < loop->save_again_ms)
         return loop->save_again_ms;
     if (cluster_is_there(nodes->cluster) && hive_cluster_file_save(nodes->cluster_file, &error)) {
@@ -165,7 +170,7 @@ static void take_signals(struct event_loop *loop)
             if (loop->config->detach)
                 detach_reopen_log(loop->config->detach);
             nodes_reopen_logs(&loop->nodes);
-        } else if (record_end_signal(&taken) || !loop->nodes.is_ending) {
+        } else if (record_end_signal(&taken, loop->nodes.is_ending) || !loop->nodes.is_ending) {
             nodes_end(&loop->nodes);
         }
     }

@@ -665,7 +665,7 @@ void nodes_end(struct nodes *nodes)
     if (names)
         report_event(nodes->report, is_forced ? REPORT_BAD : REPORT_WAIT, "cluster", "%s %s%s",
                      is_forced ? "killing" : "stopping", names,
-                     is_forced ? "" : "; a second Ctrl-C kills them at once");
+                     is_forced ? "" : "; Ctrl-C now kills them at once");
     free(names);
 }
 

@@ -83,7 +83,8 @@ static void advance_load(struct operation *operation, int64_t now_ms)
 static void answer_end(struct operation *operation, int64_t now_ms)
 {
     answer_ok(operation, now_ms);
-    stop_signal_record(SI_USER); /* after 'launcher stop', a SIGTERM is the user's second request */
+    /* After 'launcher stop', a SIGTERM is the user's second request. */
+    stop_signal_record(SIGTERM, SI_USER, false);
     if (!operation->nodes->is_ending)
         nodes_end(operation->nodes);
 }

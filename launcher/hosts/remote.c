@@ -60,14 +60,14 @@ static int take_over_signals(const int *numbers, size_t count)
     return signalfd(-1, &wanted, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
-/* Returns the next pending signal, or 0. The user's second SIGTERM is returned as SIGINT, which ends a
+/* Returns the next pending signal, or 0. The user's second request is returned as SIGINT, which ends a
  * drone's wait for its programs. */
 static int next_signal(int signals)
 {
     struct signalfd_siginfo taken;
     if (read(signals, &taken, sizeof taken) != sizeof taken)
         return 0;
-    return record_end_signal(&taken) ? SIGINT : (int)taken.ssi_signo;
+    return record_end_signal(&taken, false) ? SIGINT : (int)taken.ssi_signo;
 }
 
 /* ---- the relay ---- */
@@ -368,6 +368,8 @@ static void signal_node(struct hive_process node, int number)
 {
     if (number == SIGTERM)
         stop_signal_send(node);
+    else if (number == SIGINT)
+        stop_signal_send_second(node);
     else if (number != SIGCHLD)
         hive_process_signal(node, number);
 }

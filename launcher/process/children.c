@@ -64,11 +64,11 @@ int await_signals(sigset_t *before)
     return descriptor < 0 ? -errno : descriptor;
 }
 
-bool record_end_signal(const struct signalfd_siginfo *taken)
+bool record_end_signal(const struct signalfd_siginfo *taken, bool is_ending)
 {
     if (taken->ssi_signo != SIGINT && taken->ssi_signo != SIGTERM)
         return false;
-    return stop_signal_record(taken->ssi_code) || taken->ssi_signo == SIGINT;
+    return stop_signal_record((int)taken->ssi_signo, taken->ssi_code, is_ending);
 }
 
 bool forward_signals(int signals, struct hive_process launcher, bool *is_ending)
@@ -79,7 +79,9 @@ bool forward_signals(int signals, struct hive_process launcher, bool *is_ending)
         if (taken.ssi_signo == SIGCHLD)
             continue;
         was_closed |= taken.ssi_signo == SIGHUP;
-        if (record_end_signal(&taken))
+        if (record_end_signal(&taken, *is_ending))
+            stop_signal_send_second(launcher);
+        else if (taken.ssi_signo == SIGINT && !*is_ending) /* only the launcher knows if it is stopping */
             hive_process_signal(launcher, SIGINT);
         else
             stop_signal_send(launcher);

@@ -25,9 +25,9 @@ bool await_end(struct hive_process process, int timeout_ms);
  * Also ignores SIGPIPE: nodes must not be left behind because a terminal or pipe was closed. */
 int await_signals(sigset_t *before);
 
-/* Records a signal that this process has received. Returns true if the signal kills a cluster that is already
- * stopping: that is Ctrl-C, or the user's second SIGTERM (see base/stop_signal.h). */
-bool record_end_signal(const struct signalfd_siginfo *taken);
+/* Records a signal that this process has received. Returns true if the signal is the user's second request
+ * to stop (see base/stop_signal.h). `is_ending`: the stop has already begun. */
+bool record_end_signal(const struct signalfd_siginfo *taken, bool is_ending);
 
 /* Forwards Ctrl-C and the like, which `signals` has received, to a launcher. A closed terminal (SIGHUP)
  * does not count as a second request to end. True if the terminal was closed. */

@@ -3,10 +3,10 @@
 
 #include <signal.h>
 
+#include "base/stop_signal.h"
 #include "hive/clock.h"
-#include "process/children.h"
 
-#define LOOK_MS    100
+#define LOOK_MS    10
 #define REPORT_MS  1000
 #define TIMEOUT_MS 30000 /* more than drones, queens and hosts get together, without grace periods */
 
@@ -35,12 +35,14 @@ static bool report_nodes(const char *cluster, int64_t waited_ms, bool is_quiet)
     return has_drones;
 }
 
-static void take_interrupt(const struct hive_cluster_file *cluster_file, bool is_first)
+/* Handles a SIGINT with this si_code. The first one of a wait only prints a message. */
+static void take_interrupt(const struct hive_cluster_file *cluster_file, int code, bool is_first)
 {
+    bool is_second = stop_signal_record(SIGINT, code, false);
     if (is_first)
         fprintf(stderr, "%s is stopping; a second Ctrl-C kills its nodes and programs\n", cluster_file->name);
-    else
-        hive_process_signal(cluster_file->launcher, SIGINT);
+    else if (is_second)
+        stop_signal_send_second(cluster_file->launcher);
 }
 
 bool ending_await(const struct hive_cluster_file *cluster_file, bool is_quiet)
@@ -53,9 +55,10 @@ bool ending_await(const struct hive_cluster_file *cluster_file, bool is_quiet)
     if (sigaction(SIGINT, NULL, &action) == 0 && action.sa_handler != SIG_IGN)
         sigaddset(&interrupt, SIGINT);
     sigprocmask(SIG_BLOCK, &interrupt, &before);
-    while (waited_ms < limit_ms && !await_end(cluster_file->launcher, LOOK_MS)) {
-        if (sigtimedwait(&interrupt, NULL, &(struct timespec){0}) == SIGINT)
-            take_interrupt(cluster_file, ++interrupts == 1);
+    while (waited_ms < limit_ms && hive_process_is_alive(cluster_file->launcher)) {
+        siginfo_t taken;
+        if (sigtimedwait(&interrupt, &taken, &(struct timespec){.tv_nsec = LOOK_MS * 1000000L}) == SIGINT)
+            take_interrupt(cluster_file, taken.si_code, ++interrupts == 1);
         if (hive_clock_monotonic_ms() < began_ms + waited_ms + REPORT_MS)
             continue;
         waited_ms += REPORT_MS;

@@ -44,10 +44,9 @@ static void take_signals(struct top *top)
 {
     struct signalfd_siginfo taken;
     while (read(top->signals, &taken, sizeof taken) == sizeof taken) {
-        bool is_key = console_is_key(top->console, &taken);
-        if (!is_key)
-            record_end_signal(&taken);
-        if (taken.ssi_signo != SIGCHLD && !is_key && !(taken.ssi_signo == SIGHUP && top->is_ending))
+        if (taken.ssi_signo == SIGCHLD || console_is_key(top->console, &taken))
+            continue;
+        if (record_end_signal(&taken, top->is_ending) || !top->is_ending)
             end_hivetop(top, top->is_ending);
     }
 }

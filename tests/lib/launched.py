@@ -15,7 +15,7 @@ import threading
 import uuid
 
 from cluster import BUILD, HIVE, PATIENCE_S, SLOWNESS, Cluster, await_, call, has_settled
-from processes import free_ports, is_alive
+from processes import free_ports, is_alive, pause_between_requests
 from terminal import run_hivetop
 
 LAUNCHER = os.path.join(BUILD, "bin", "launcher")
@@ -307,7 +307,8 @@ class Local:
     def stop(self, at_once=False):
         self.process.send_signal(signal.SIGINT)
         if at_once:
-            await_(lambda: self.process.poll() is not None or "a second Ctrl-C" in self.said(), "the launcher is stopping")
+            await_(lambda: self.process.poll() is not None or "kills them at once" in self.said(), "the launcher is stopping")
+            pause_between_requests()
             self.process.send_signal(signal.SIGINT)
         try:
             self.process.wait(PATIENCE_S)

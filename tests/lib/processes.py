@@ -45,6 +45,12 @@ def has_signal(pid, mask, number):
     return bool(int(bits, 16) >> (number - 1) & 1)
 
 
+def pause_between_requests():
+    """Waits as `kill; sleep 0.2; kill` does, since Hive takes signals within 150 ms for one request to stop. Call it once the first
+    signal has been received."""
+    time.sleep(0.2)
+
+
 def processes_with(name, value):
     """The pids of all other processes that were started with this environment variable. Unlike the parent, group and
     session, the environment stays the same when a process becomes a daemon."""

@@ -16,6 +16,7 @@
 
 #include "base/child.h"
 #include "base/kernel.h"
+#include "base/stop_signal.h"
 #include "cli/cli.h"
 #include "cli/seek.h"
 #include "hive/buffer.h"
@@ -117,10 +118,12 @@ static int wait_for_command(struct watch *watch, struct child *child)
         int due = sent;
         if (read(watch->ends[0].fd, &signal, sizeof signal) == sizeof signal) {
             int number = (int)signal.ssi_signo;
-            if (is_signalled && number != SIGHUP) /* a shell repeats that one */
+            bool is_second = stop_signal_record(number, signal.ssi_code, is_signalled);
+            bool has_received =
+                is_signalled || child_has_received(child, number, signal.ssi_code, (pid_t)signal.ssi_pid);
+            if (is_second && number != SIGHUP) /* a shell repeats that one */
                 due = SIGKILL;
-            else if (!sent && (number == SIGHUP ||
-                               !child_has_received(child, number, signal.ssi_code, (pid_t)signal.ssi_pid)))
+            else if (!sent && (number == SIGHUP || !has_received))
                 due = SIGTERM;
             watch->exit_status = cli_ended_by(number);
             watch->is_over = is_signalled = true;

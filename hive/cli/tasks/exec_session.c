@@ -11,6 +11,7 @@
 #include <termios.h>
 #include <unistd.h>
 
+#include "base/stop_signal.h"
 #include "base/terminal_modes.h"
 #include "cli/tasks/task.h"
 #include "hive/clock.h"
@@ -237,6 +238,8 @@ static void take_signals(struct session *session)
     while (read(session->signals, &info, sizeof info) == sizeof info) {
         int number = (int)info.ssi_signo;
         session->control_ms = 0;
+        if (number == SIGINT && !stop_signal_record(number, info.ssi_code, false) && session->passed_signal)
+            continue; /* a wrapper has repeated the signal */
         if (number == SIGINT && !session->passed_signal && session->has_started)
             session->unsent_signal = session->passed_signal = number;
         else if (number != SIGWINCH)

@@ -11,7 +11,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 import pytest
 from cluster import HIVE, PATIENCE_S, TOKEN, await_, hive
-from processes import is_alive
+from processes import is_alive, pause_between_requests
 
 
 def environment(cluster):
@@ -331,6 +331,7 @@ def test_a_second_signal_kills_a_program_that_does_not_end(shared):
     assert verb.line() == "started\n"
     verb.process.send_signal(signal.SIGTERM)
     assert verb.line() == "no\n"
+    pause_between_requests()
     assert verb.end(signal.SIGTERM)[0] == 128 + signal.SIGTERM
 
 
@@ -409,6 +410,7 @@ def test_a_second_signal_kills_all_processes_of_the_program_but_not_of_earlier_r
     daemon, pid = int(verb.line()), int(verb.line())
     verb.process.send_signal(signal.SIGTERM)
     assert verb.line() == "no\n"
+    pause_between_requests()
     assert verb.end(signal.SIGTERM)[0] == 128 + signal.SIGTERM
     assert not is_alive(pid) and is_alive(daemon)
     os.kill(daemon, signal.SIGKILL)

@@ -20,7 +20,7 @@ import pytest
 from cluster import HIVE, PATIENCE_S, await_
 from containers import ENGINE_ARGS, import_image, needs_podman, open_engine
 from launched import LAUNCHER
-from processes import has_signal, is_alive, processes_with
+from processes import has_signal, is_alive, pause_between_requests, processes_with
 from releases import V1_8_2
 from ssh_hosts import SshHosts
 from stoppable import stoppable
@@ -382,6 +382,7 @@ def test_the_user_can_still_cut_the_save_short(shop, open_terminal, first, secon
     }
     requests[first]()
     shop.await_save()
+    pause_between_requests()
     requests[second]()
     await_(lambda: not is_alive(drone), "the drone has ended")
     if second in ("kill", "drone"):

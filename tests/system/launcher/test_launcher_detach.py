@@ -13,7 +13,7 @@ import pytest
 from cluster import PATIENCE_S, SLOWNESS, await_, hive
 from launched import LAUNCHER, STUBBORN
 from preload import build_library
-from processes import free_ports, is_alive
+from processes import free_ports, is_alive, pause_between_requests
 from virtual_clock import VirtualClock
 
 
@@ -177,6 +177,7 @@ def test_signals_end_it_while_it_starts(background, number):
     launcher.signal(number)
     launcher.await_text("stopping q1, q2, q3")
     if number != signal.SIGHUP:
+        pause_between_requests()
         launcher.signal(number)
         launcher.await_text("killing q1, q2, q3")
     assert launcher.await_end() == 1

@@ -8,7 +8,7 @@ import subprocess
 import pytest
 from cluster import HIVE, PATIENCE_S, await_
 from launched import LAUNCHER
-from processes import is_alive
+from processes import is_alive, pause_between_requests
 from stoppable import stoppable
 
 # After SIGTERM, it needs until the file "go" appears.
@@ -67,6 +67,7 @@ def test_a_second_interrupt_kills_the_programs(state, tmp_path, place):
     if place == "stop":
         read_until(process, "a second Ctrl-C")
     await_((tmp_path / "stopping").exists, "it has got SIGTERM")
+    pause_between_requests()
     process.send_signal(signal.SIGINT)
     process.wait(PATIENCE_S)
     await_(lambda: not is_alive(pid), "the program is killed")

@@ -12,7 +12,7 @@ import pytest
 from cluster import SLOWNESS, await_, hive
 from launched import STUBBORN
 from preload import build_library
-from processes import free_ports, is_alive
+from processes import free_ports, is_alive, pause_between_requests
 
 
 def kill(launcher):
@@ -73,6 +73,7 @@ def test_a_second_ctrl_c_kills_at_once(state):
     state.await_stubborn("q1", "q2", "d1")
     launcher.signal(signal.SIGINT)
     launcher.await_text("stopping d1, q1, q2")
+    pause_between_requests()
     assert launcher.end() == 0
     assert "killing d1, q1, q2" in launcher.text and "did not end" not in launcher.text
     assert state.clusters() == []

@@ -12,7 +12,7 @@ import time
 
 import pytest
 from cluster import PATIENCE_S, SLOWNESS, TOKEN, await_, call, hive
-from processes import is_alive
+from processes import is_alive, pause_between_requests
 from programs import (
     IMPATIENT,
     alive,
@@ -96,6 +96,7 @@ def test_a_drone_can_limit_the_grace_period_and_another_signal_ends_its_wait(sta
     drone.process.terminate()
     if not options:
         await_(lambda: "stopping" in drone.log_text(), "it has received the signal")
+        pause_between_requests()
         drone.process.terminate()
     assert drone.process.wait(PATIENCE_S) == 0
     assert is_alive(program) == (not options)
