@@ -36,8 +36,7 @@
 /* What ncurses may have turned on; terminfo has no name for it. */
 #define MOUSE_OFF        "\033[?1006;1002;1000l"
 #define MOUSE_LAST_PLACE 222
-/* ncurses reports a key of the keypad as this plus its character. All of its own codes are lower. */
-#define KEYPAD_CODES 0x4000
+#define KEYPAD_NUMERIC   "\033>"
 
 static SCREEN *terminal;
 static bool is_open;
@@ -381,12 +380,18 @@ static void define_fallback(const char *sequence, int code)
 static void define_fallbacks(void)
 {
     define_fallback("\033[1~", KEY_HOME);
+    define_fallback("\033[3~", KEY_DC);
     define_fallback("\033[4~", KEY_END);
     for (int number = 1; number <= 4; number++)
         define_fallback((char[]){'\033', '[', '1', (char)('0' + number), '~', '\0'}, KEY_F(number));
-    /* The keypad's comma is left out, because PuTTY sends its sequence for the plus key. */
-    for (const char *label = "0123456789.+-*/"; *label; label++)
-        define_fallback((char[]){'\033', 'O', (char)(*label - '0' + 'p'), '\0'}, KEYPAD_CODES + *label);
+}
+
+/* Makes ncurses recognize the sequences of keys. ncurses then also puts the keypad into application mode, in
+ * which terminals disagree about what a sequence means, so the keypad is put back into numeric mode. */
+static void use_key_sequences(void)
+{
+    keypad(keyboard, TRUE);
+    write_text(KEYPAD_NUMERIC);
 }
 
 int screen_open(struct hive_error *error)
@@ -434,11 +439,10 @@ int screen_open(struct hive_error *error)
     curs_set(0);
     choose_colours();
     keyboard = newpad(1, 1);
-    keypad(keyboard, TRUE);
+    use_key_sequences();
     nodelay(keyboard, TRUE);
     define_key("\033[1;5D", KEY_SLEFT); /* Ctrl and an arrow */
     define_key("\033[1;5C", KEY_SRIGHT);
-    define_key("\033OM", KEY_ENTER); /* the keypad's Enter, which the terminfo of tmux and screen lacks */
     define_fallbacks();
     return 0;
 }
@@ -560,7 +564,10 @@ void screen_show(const struct cells *cells)
     if (cells->cursor_column >= 0)
         move(cells->cursor_row, cells->cursor_column);
     curs_set(cells->cursor_column >= 0);
+    bool is_resumed = isendwin(); /* ncurses sets the terminal's modes again with this frame */
     refresh();
+    if (is_resumed)
+        use_key_sequences();
 }
 
 /* Returns how many bytes the terminal has taken, without waiting for it. O_NONBLOCK would also hold for the
@@ -641,8 +648,6 @@ static int read_code(void)
             return KEYS_NONE;
         if (code == KEY_RESIZE) /* ncurses has cut its copy of the frame */
             cells_finish(&shown);
-        if (code >= KEYPAD_CODES && !keys.is_pasting) /* in pasted text, a sequence is not a character */
-            return code - KEYPAD_CODES;
         if (code >= KEY_MIN)
             return translate(code);
         character = decode(code);

@@ -129,19 +129,37 @@ def test_the_enter_of_the_keypad_acts_as_enter(start_local, open_terminal, tmp_p
     await_((tmp_path / "done").exists, "the command has run")
 
 
+@pytest.mark.parametrize("term", ["tmux-256color", "xterm", "vt100"])
+def test_the_keypad_stays_in_numeric_mode_also_after_a_suspension(open_terminal, dead_address, term):
+    terminal = open_terminal()
+    terminal.start("--connect", dead_address, environment=f"TERM={term}")
+    labels = "0123456789.+-*/"
+    for _ in range(2):
+        terminal.await_text("^ hivetop +queens 0")
+        terminal.press("s", "C-u")
+        terminal.await_text("save the last hour as:$")
+        assert terminal.tmux("display-message", "-p", "#{keypad_flag}").strip() == "0"
+        terminal.press(*(f"KP{label}" for label in labels), "Left", "DC", "x")
+        terminal.await_text(f"save the last hour as: {re.escape(labels[:-1])}x$")
+        terminal.press("Escape")
+        terminal.await_text("nothing was saved")
+        terminal.press("C-z")
+        terminal.await_text("Stopped")
+        terminal.type("clear; fg")
+        terminal.press("Enter")
+
+
 @pytest.mark.parametrize("term", ["xterm", "xterm-256color", "screen", "linux"])
-def test_the_keypad_home_and_end_of_putty_edit_a_line(open_terminal, dead_address, term):
+def test_home_and_end_of_putty_edit_a_line(open_terminal, dead_address, term):
     generator = random.Random(term)
-    keypad = list(zip("0123456789.+-*/", "pqrstuvwxynkmjo"))
-    generator.shuffle(keypad)
     terminal = open_terminal()
     terminal.start("--connect", dead_address, environment=f"TERM={term}")
     terminal.await_text("UNKNOWN")
     terminal.press("s", "C-u")
     text = ""
-    for label, letter in keypad:
+    for label in "0123456789":
         move, text = generator.choice([("\033[1~", label + text), ("\033[4~", text + label)])
-        terminal.send_bytes(f"{move}\033O{letter}".encode())
+        terminal.send_bytes(f"{move}{label}".encode())
     terminal.await_text(f"save the last hour as: {re.escape(text)}$")
     terminal.send_bytes(b"\033[200~a\033Opb\033[201~")
     terminal.await_text("refused: the text")
@@ -163,7 +181,7 @@ def test_a_key_of_terminfo_keeps_its_meaning(open_terminal, dead_address):
     terminal = open_terminal()
     terminal.start("--connect", dead_address, environment="TERM=vt100")
     terminal.await_text("UNKNOWN")
-    terminal.send_bytes(b"\033Ox")  # This is F10 here, and the keypad's 8 elsewhere.
+    terminal.send_bytes(b"\033Ox")  # This is F10 in the terminfo of vt100.
     terminal.await_prompt()
 
 
