@@ -15,7 +15,7 @@ const char *const action_names[] = {"none",      "kill",       "pause",        "
                                     "add-drone", "stop-task",  "restart-task", "partition",  "slow-down",
                                     "speed-up",  "scale",      "roll-back",    "drain",      "undrain",
                                     "put-key",   "delete-key", "load-off",     "load-light", "load-heavy",
-                                    "write",     NULL};
+                                    "write",     "delay",      "lose",         NULL};
 
 const struct action_words action_words[ACTION_COUNT] = {
     [ACTION_NONE] = {"", "", "", ""},
@@ -53,6 +53,10 @@ const struct action_words action_words[ACTION_COUNT] = {
     [ACTION_DRAIN] = {"Drain", "its services move to other drones, and it gets no new tasks", "draining",
                       "told to drain"},
     [ACTION_UNDRAIN] = {"Stop draining", "it gets tasks again", "ending the drain of", "put back to work"},
+    [ACTION_DELAY] = {"Delay", "in each direction, to all other nodes; X heals the links", "delaying",
+                      "delayed"},
+    [ACTION_LOSE] = {"Lose", "lost packets are sent again, as in TCP; X heals the links", "spoiling",
+                     "made lossy"},
 };
 
 bool action_is_on_key(const struct action *action)
@@ -76,6 +80,11 @@ bool action_is_on_process(const struct action *action)
     return action->kind >= ACTION_KILL && action->kind <= ACTION_STOP;
 }
 
+bool action_is_on_side(const struct action *action)
+{
+    return action->kind == ACTION_PARTITION || action->kind == ACTION_DELAY || action->kind == ACTION_LOSE;
+}
+
 bool action_names_node(const struct action *action, const char *name)
 {
     for (const char *listed = action->node; *listed; listed += strspn(listed, ",")) {
@@ -97,6 +106,8 @@ void action_object(const struct action *action, char *text, size_t bytes)
         snprintf(text, bytes, "the load");
     else if (action->kind == ACTION_CUT || action->kind == ACTION_HEAL)
         snprintf(text, bytes, "the link %s - %s", action->node, action->other);
+    else if (action->kind == ACTION_DELAY || action->kind == ACTION_LOSE)
+        snprintf(text, bytes, "the traffic of %s", action->node);
     else if (action->kind == ACTION_ADD_QUEEN || action->kind == ACTION_ADD_DRONE)
         snprintf(text, bytes, "%s", action->node[0] ? action->node : "a node");
     else if (action_is_on_key(action))
@@ -124,8 +135,10 @@ struct control_request action_control(const struct action *action)
         [ACTION_RESUME] = {.verb = CONTROL_RESUME},
         [ACTION_RESTART] = {.verb = CONTROL_RESTART},
         [ACTION_STOP] = {.verb = CONTROL_STOP},
-        [ACTION_CUT] = {.verb = CONTROL_LINK, .change.kind = LINK_CUT},
-        [ACTION_PARTITION] = {.verb = CONTROL_LINK, .change.kind = LINK_CUT, .to = "others"},
+        [ACTION_CUT] = {.verb = CONTROL_LINK},
+        [ACTION_PARTITION] = {.verb = CONTROL_LINK, .to = "others"},
+        [ACTION_DELAY] = {.verb = CONTROL_LINK, .to = "others"},
+        [ACTION_LOSE] = {.verb = CONTROL_LINK, .to = "others"},
         [ACTION_HEAL] = {.verb = CONTROL_HEAL},
         [ACTION_ADD_QUEEN] = {.verb = CONTROL_ADD, .role = HIVE_ROLE_QUEEN, .count = 1},
         [ACTION_ADD_DRONE] = {.verb = CONTROL_ADD, .role = HIVE_ROLE_DRONE, .count = 1},
@@ -138,6 +151,7 @@ struct control_request action_control(const struct action *action)
     struct control_request request = requests[action->kind];
     assert(request.verb != CONTROL_SHOW); /* the kind has a row */
     request.process = action->process;
+    request.change = action->change;
     memcpy(action_is_on_process(action) ? request.node : request.from, action->node, sizeof action->node);
     if (!*request.to)
         memcpy(request.to, action->other, sizeof action->other);
@@ -164,6 +178,15 @@ void action_path(const struct action *action, struct hive_buffer *path)
     }
 }
 
+static void ask_about_delay(const struct action *action, char *text, size_t bytes)
+{
+    char jitter[32] = "";
+    if (action->change.jitter_ms)
+        snprintf(jitter, sizeof jitter, " +- %lld", (long long)action->change.jitter_ms);
+    snprintf(text, bytes, "Delay the packets of %s by %lld%s ms?", action->node,
+             (long long)action->change.delay_ms, jitter);
+}
+
 void action_question(const struct action *action, char *text, size_t bytes)
 {
     const char *verb = action_words[action->kind].verb;
@@ -171,6 +194,11 @@ void action_question(const struct action *action, char *text, size_t bytes)
     action_object(action, object, sizeof object);
     if (action_is_on_process(action) && !action->is_on_several)
         snprintf(text, bytes, "%s %s (pid %ld)?", verb, object, (long)action->process.pid);
+    else if (action->kind == ACTION_DELAY)
+        ask_about_delay(action, text, bytes);
+    else if (action->kind == ACTION_LOSE)
+        snprintf(text, bytes, "%s %g%% of the packets of %s?", verb, action->change.loss_percent,
+                 action->node);
     else if (action->kind == ACTION_SCALE)
         snprintf(text, bytes, "%s %s from %d to %d?", verb, object, action->old_replicas, action->replicas);
     else

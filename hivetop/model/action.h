@@ -35,6 +35,8 @@ enum action_kind {
     ACTION_LOAD_LIGHT,
     ACTION_LOAD_HEAVY,
     ACTION_WRITE, /* of the followed key, at the queen with the address `member` */
+    ACTION_DELAY, /* of the links between the nodes in `node` and all others */
+    ACTION_LOSE,
     ACTION_COUNT
 };
 
@@ -50,6 +52,8 @@ struct action {
     char member[HIVE_ADDRESS_BYTES];
     /* The instances that a service has, and those that it is scaled to. */
     int old_replicas, replicas;
+    /* The fault that links get. Zeroed, it cuts them. */
+    struct link_change change;
     /* pid 0: the node was not running. */
     struct hive_process process;
     /* The task is a service, with instances, or a schedule. */
@@ -77,6 +81,9 @@ extern const char *const action_names[];
 
 /* The action is done to the process of a node. */
 bool action_is_on_process(const struct action *action);
+
+/* Returns true if the action changes the links between the nodes in `node` and all other nodes. */
+bool action_is_on_side(const struct action *action);
 
 /* `node` is this name, or a list with it. */
 bool action_names_node(const struct action *action, const char *name);

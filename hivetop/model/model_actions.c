@@ -10,7 +10,7 @@
 static void report_action(struct model *model, const struct action *action, int64_t time_ms)
 {
     bool is_launchers = (action->kind >= ACTION_KILL && action->kind <= ACTION_HEAL) ||
-                        action->kind == ACTION_PARTITION || action->kind == ACTION_SLOW_DOWN ||
+                        action_is_on_side(action) || action->kind == ACTION_SLOW_DOWN ||
                         action->kind == ACTION_SPEED_UP;
     if (model->has_launcher_events && is_launchers)
         return; /* the launcher reports it, with the time of the signal */
@@ -28,7 +28,7 @@ void model_take_action(struct model *model, const struct action *action)
 {
     model_report(model, &(struct update){.kind = UPDATE_ACTION, .action = action});
     struct node *node = action_is_on_process(action) ? model_node_named(model, action->node) : NULL;
-    if (action->kind == ACTION_CUT || action->kind == ACTION_PARTITION || action->kind == ACTION_HEAL) {
+    if (action->kind == ACTION_CUT || action_is_on_side(action) || action->kind == ACTION_HEAL) {
         model->link_action = *action;
         model->link_action_ms = model->unix_ms;
     }

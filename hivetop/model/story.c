@@ -29,8 +29,8 @@ static const struct {
     [HIVE_EVENT_RESUMED] = {true, EVENT_GOOD, EVENT_BACK, ACTION_RESUME},
     [HIVE_EVENT_RUN] = {true, EVENT_GOOD, EVENT_OTHER, ACTION_NONE},
     [HIVE_EVENT_CUT] = {true, EVENT_WARNING, EVENT_OTHER, ACTION_CUT},
-    [HIVE_EVENT_DELAYED] = {true, EVENT_WARNING, EVENT_OTHER, ACTION_NONE},
-    [HIVE_EVENT_LOSSY] = {true, EVENT_WARNING, EVENT_OTHER, ACTION_NONE},
+    [HIVE_EVENT_DELAYED] = {true, EVENT_WARNING, EVENT_OTHER, ACTION_DELAY},
+    [HIVE_EVENT_LOSSY] = {true, EVENT_WARNING, EVENT_OTHER, ACTION_LOSE},
     [HIVE_EVENT_HEALED] = {true, EVENT_GOOD, EVENT_OTHER, ACTION_HEAL},
     [HIVE_EVENT_SLOWED] = {true, EVENT_INFO, EVENT_OTHER, ACTION_NONE},
     [HIVE_EVENT_CLIENT] = {true, EVENT_INFO, EVENT_OTHER, ACTION_NONE},
@@ -58,8 +58,12 @@ static bool is_own_link_action(const struct model *model, const struct hive_even
 {
     const struct action *own = &model->link_action;
     int64_t after_ms = event->time_us / 1000 - model->link_action_ms;
-    if (after_ms < -CLOCK_SLACK_MS || after_ms >= OWN_ACTION_MS || event->reason[0])
-        return false; /* with a reason, only a delay or a loss has ended */
+    if (after_ms < -CLOCK_SLACK_MS || after_ms >= OWN_ACTION_MS)
+        return false;
+    if (own->kind == ACTION_DELAY || own->kind == ACTION_LOSE)
+        return own->kind == looks[event->kind].action && is_partition(model, event, own->node);
+    if (event->reason[0])
+        return false; /* with a reason, only a delay or a loss has begun or ended */
     if (own->kind == ACTION_PARTITION)
         return event->kind == HIVE_EVENT_CUT && is_partition(model, event, own->node);
     return own->kind == looks[event->kind].action && strcmp(own->node, event->node) == 0 &&
@@ -72,7 +76,7 @@ static bool claim_event(struct model *model, const struct hive_event *event)
 {
     enum action_kind action = looks[event->kind].action;
     struct node *node = model_node_named(model, event->node);
-    if (action == ACTION_CUT || action == ACTION_HEAL) {
+    if (action == ACTION_CUT || action == ACTION_HEAL || action == ACTION_DELAY || action == ACTION_LOSE) {
         bool is_own = is_own_link_action(model, event);
         if (is_own)
             model->link_action = (struct action){0};

@@ -193,6 +193,7 @@ static int apply_line(struct recording_reader *reader, enum recording_type type,
     case RECORDING_NAME:
         return apply_to_node(reader, type, line, json, error);
     case RECORDING_ACTION:
+    case RECORDING_NEWER_ACTION:
         return apply_action(reader, line, json, error);
     case RECORDING_SYSTEM:
         return take_system(model, text, error);

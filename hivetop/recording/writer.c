@@ -86,7 +86,8 @@ void recording_write(struct recording_writer *writer, const struct model *model,
     }
     if (update->health)
         line.last_health = recording_last_health(update->node);
-    append(writer, model, types[update->kind], &line);
+    bool is_newer_action = update->action && update->action->kind > ACTION_WRITE;
+    append(writer, model, is_newer_action ? RECORDING_NEWER_ACTION : types[update->kind], &line);
 }
 
 /* Copies the launcher's events from the story. Those of an earlier launcher, whose numbers do not lead up to

@@ -160,7 +160,7 @@ unsigned actions_ask_spread(const struct press *press)
     return question_ask(press);
 }
 
-/* Returns true if the links of these nodes can be cut and healed. Otherwise, the status line says why not. */
+/* Returns true if the links of these nodes can be changed. Otherwise, the status line says why not. */
 static bool can_change_links(const struct press *press, const struct node *const *nodes, size_t count)
 {
     if (press->ui->rights.no_actions) {
@@ -170,7 +170,8 @@ static bool can_change_links(const struct press *press, const struct node *const
     for (size_t i = 0; i < count; i++) {
         if (nodes[i]->has_health && !nodes[i]->health.can_fault) {
             press_reply(press, EVENT_WARNING,
-                        "links of %s cannot be cut: it was started without --enable-faults", nodes[i]->name);
+                        "links of %s cannot be changed: it was started without --enable-faults",
+                        nodes[i]->name);
             return false;
         }
     }
@@ -196,14 +197,19 @@ unsigned actions_ask_link(const struct press *press)
     return action->kind == ACTION_HEAL ? repair(press) : question_ask(press);
 }
 
-unsigned actions_ask_partition(const struct press *press)
+bool actions_aim_at_side(const struct press *press)
 {
     const struct node *side[UI_MARKS];
     size_t count = ui_targets(press->ui, press->model, side);
     if (count == 0 || !can_change_links(press, side, count))
-        return REACTION_NONE;
+        return false;
     press->ui->request.action = (struct action){.kind = ACTION_PARTITION};
-    return name_nodes(press, side, count) ? question_ask(press) : REACTION_NONE;
+    return name_nodes(press, side, count);
+}
+
+unsigned actions_ask_partition(const struct press *press)
+{
+    return actions_aim_at_side(press) ? question_ask(press) : REACTION_NONE;
 }
 
 /* Requests a harmless action without a question, or says in the status line why no actions are possible. */

@@ -1,9 +1,11 @@
-/* The menus for signals, new nodes, clusters and quitting, and the palette, which finds commands, themes and
- * nodes while the user types. Choosing a line does the same as its key, with the same questions and
- * refusals. */
+/* The menus for signals, faults of links, new nodes, clusters and quitting, and the palette, which finds
+ * commands, themes and nodes while the user types. Choosing a line does the same as its key, with the same
+ * questions and refusals. */
 #include <ctype.h>
 #include <sys/param.h>
 
+#include "client/link_values.h"
+#include "model/link_faults.h"
 #include "screens/screens.h"
 #include "terminal/palette.h"
 
@@ -27,6 +29,8 @@ struct menu {
     char title[128];
     struct menu_line lines[MENU_LINES];
     int count, at;
+    /* The menu is the palette, whose title is the text that the user types. */
+    bool is_palette;
     /* The target of a signal: the node and the process that it had when the menu was opened. */
     struct action target;
 };
@@ -87,7 +91,7 @@ static void draw_row(struct cells *cells, struct area area, int row, const struc
 static void draw(const struct view *view, const void *state, struct cells *cells)
 {
     const struct menu *menu = state;
-    bool is_typed = view->ui->top->screen->text_bytes > 0;
+    bool is_typed = menu->is_palette;
     struct area box =
         view_box(view, cells, is_typed ? 76 : width_of(menu) + 4, is_typed ? 18 : menu->count + 4);
     int above = box.rows > MIN(menu->count, 3) + 3 ? 3 : 2; /* the frame, the title, and a gap if it fits */
@@ -203,6 +207,82 @@ void menu_offer_clusters(struct ui *ui, const struct model *model, char (*names)
     }
 }
 
+/* ---- faults of links ---- */
+
+#define VALUE_BYTES 24
+
+/* Asks whether to apply the line's value. An invalid value leaves the menu open, so that it can be mended. */
+static unsigned choose_link_fault(const struct press *press, const struct menu_line *line)
+{
+    struct action *action = &press->ui->request.action;
+    struct hive_error error;
+    action->kind = (enum action_kind)line->value;
+    action->change = (struct link_change){0};
+    int result = action->kind == ACTION_DELAY ? link_parse_delay(line->hint, &action->change, &error)
+                                              : link_parse_loss(line->hint, &action->change, &error);
+    if (result)
+        return press_reply(press, EVENT_WARNING, "%s", error.message);
+    return REACTION_BACK | question_ask(press);
+}
+
+/* Gives each line its suggested value. If the user has typed a value, the selected line gets that instead. */
+static void fill_values(struct menu *menu, const struct model *model, const char *typed)
+{
+    snprintf(menu->lines[0].hint, VALUE_BYTES, "%lldms", (long long)link_faults_delay_ms(model));
+    snprintf(menu->lines[1].hint, VALUE_BYTES, "%d%%", link_faults_loss_percent(model));
+    if (typed[0])
+        snprintf(menu->lines[menu->at].hint, VALUE_BYTES, "%s", typed);
+}
+
+/* Handles a key in the menu for links. No value begins with a letter, so a first letter is a key of the
+ * menu, as j and k are in the other menus. */
+static unsigned links_key(const struct press *press)
+{
+    struct menu *menu = press->state;
+    struct press key = *press;
+    if (press->code == KEYS_ENTER)
+        return choose_link_fault(press, &menu->lines[menu->at]);
+    if (press->code == KEYS_EDITED && isalpha((unsigned char)press->text[0]) && !press->text[1]) {
+        key.code = (unsigned char)press->text[0];
+        press->text[0] = '\0';
+        press->ui->top->behind = 0;
+    }
+    unsigned reactions = key.code == KEYS_EDITED ? REACTION_NONE : menu_key(&key);
+    fill_values(menu, press->model, press->text);
+    return reactions;
+}
+
+static unsigned links_mouse(const struct press *press, enum tag_kind tag)
+{
+    struct menu *menu = press->state;
+    if (press->code != KEYS_MOUSE)
+        return links_key(press);
+    return tag == TAG_CHOICE ? choose_link_fault(press, &menu->lines[press->argument]) : REACTION_BACK;
+}
+
+unsigned menu_links(const struct press *press)
+{
+    static const struct screen links_menu = {SCREEN_OVERLAY,
+                                             .title = "menu",
+                                             .state_bytes = sizeof(struct menu),
+                                             .text_bytes = VALUE_BYTES,
+                                             .is_exact = true,
+                                             .key = links_key,
+                                             .mouse = links_mouse,
+                                             .draw = draw};
+    static const struct menu_line lines[] = {
+        {"delay each packet by", .value = ACTION_DELAY},
+        {"lose packets", .value = ACTION_LOSE},
+    };
+    if (!actions_aim_at_side(press))
+        return REACTION_NONE;
+    struct menu *menu = open_menu(press->ui, &links_menu, "", lines, 2);
+    snprintf(menu->title, sizeof menu->title, "Spoil the links of %s (type to change the value)",
+             press->ui->request.action.node);
+    fill_values(menu, press->model, "");
+    return REACTION_NONE;
+}
+
 /* ---- leaving ---- */
 
 static unsigned choose_end(const struct press *press, const struct menu_line *line)
@@ -281,6 +361,7 @@ static void offer(struct menu *menu, int score, const struct menu_line *line)
 static void fill_palette(const struct ui *ui, const struct model *model, const char *filter,
                          struct menu *menu)
 {
+    menu->is_palette = true;
     menu->count = menu->at = 0;
     snprintf(menu->title, sizeof menu->title, ":%.*s", FILTER_BYTES, filter);
     for (const struct screen *const *owner = ui->screens; *owner; owner++) {

@@ -38,7 +38,7 @@ static bool is_still_meant(struct ui *ui, const struct model *model, struct acti
         action->process = (struct hive_process){0}; /* the launcher would refuse one that has ended */
         return true;
     }
-    if ((!node && action->node[0] && !action_is_on_task(action) && action->kind != ACTION_PARTITION) ||
+    if ((!node && action->node[0] && !action_is_on_task(action) && !action_is_on_side(action)) ||
         (action_is_on_process(action) && (!node || node->process.pid != action->process.pid ||
                                           node->process.started_at != action->process.started_at))) {
         ui_set_status(ui, model, EVENT_WARNING, "the process of %s has ended meanwhile; nothing was done",
@@ -58,7 +58,7 @@ struct action *question_actions(struct ui *ui, size_t *count)
 static bool needs_launcher(const struct action *action)
 {
     return action_is_on_process(action) || action->kind == ACTION_CUT || action->kind == ACTION_HEAL ||
-           action->kind == ACTION_PARTITION;
+           action_is_on_side(action);
 }
 
 unsigned question_confirm(const struct press *press)
@@ -75,7 +75,7 @@ unsigned question_confirm(const struct press *press)
     }
     action_object(action, object, sizeof object);
     press_reply(press, EVENT_INFO, "%s %s", action_words[action->kind].doing, object);
-    if (action->kind == ACTION_PARTITION) /* with the marks, X would cut one more link instead of healing */
+    if (action_is_on_side(action)) /* with the marks, X would cut one more link instead of healing */
         memset(ui->selection.marked, 0, sizeof ui->selection.marked);
     return REACTION_ACT;
 }

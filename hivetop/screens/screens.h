@@ -116,6 +116,9 @@ unsigned actions_ask_drain(const struct press *press);
 unsigned actions_ask_spread(const struct press *press);
 /* Asks whether to cut the link between the two marked nodes, or heals links at once. See ui_link_action. */
 unsigned actions_ask_link(const struct press *press);
+/* Prepares a partition of the marked nodes, or else of the selected node, in `ui->request.action`. Returns
+ * false if their links cannot be changed, and the status line then says why. */
+bool actions_aim_at_side(const struct press *press);
 /* Asks whether to cut the marked nodes, or else the selected node, off from all other nodes. */
 unsigned actions_ask_partition(const struct press *press);
 /* Requests one write at the selected queen, whose steps the user can then follow. */
@@ -164,6 +167,9 @@ unsigned prompt_save(const struct press *press);
 
 /* Opens the menu of signals for the marked nodes, or else for the selected node. */
 unsigned menu_signals(const struct press *press);
+/* Opens the menu that delays or loses the packets between the marked nodes, or else the selected node, and
+ * all other nodes. */
+unsigned menu_links(const struct press *press);
 /* Opens the menu that adds a queen or a drone. */
 unsigned menu_add(const struct press *press);
 /* Opens the palette, which finds a command, a theme or a node by its name. */

@@ -8,6 +8,7 @@
 #include <stdint.h>
 
 #include "client/control.h"
+#include "client/link_values.h"
 #include "hive/cluster_file.h"
 #include "hive/error.h"
 #include "hive/http_client.h"
@@ -58,13 +59,6 @@ bool links_concern(const struct links *links, const struct hive_cluster_file_nod
 /* The rules of one node as the body of PUT /faults; the caller owns the string. */
 char *links_node_json(const struct links *links, const struct hive_cluster_file *cluster_file,
                       const char *from);
-
-/* Parses "50ms", "1.5s", and with a variation "50ms±10ms", "50ms+-10", "50ms~10" or "50ms±20%". 0 or
- * -EINVAL. */
-int link_parse_delay(const char *text, struct link_change *change, struct hive_error *error);
-
-/* Parses "10%", "10" or "0.5%". 0 or -EINVAL. */
-int link_parse_loss(const char *text, struct link_change *change, struct hive_error *error);
 
 /* The faults of a link for people: "cut", or "50 ms ± 10 ms, loses 10 %". */
 void link_describe(const struct link *link, char *text, size_t bytes);

@@ -159,6 +159,7 @@ const struct recording_layout recording_layouts[RECORDING_TYPES] = {
     [RECORDING_LAUNCHER]     = {"launcher",   launcher_fields},
     [RECORDING_NODE]         = {"node",       node_fields},
     [RECORDING_ACTION]       = {"action",     action_fields},
+    [RECORDING_NEWER_ACTION] = {"action2",    action_fields},
     [RECORDING_EVENT]        = {"event",      event_fields},
     [RECORDING_NOTE]         = {"note",       note_fields},
     [RECORDING_STORY]        = {"story",      story_fields},

@@ -33,6 +33,9 @@ enum recording_type {
     RECORDING_CLOCK,
     RECORDING_DECISIONS,
     RECORDING_TASK_NAMES,
+    /* An action that came after release 1.8. Older readers skip a line of an unknown type, but report an
+     * unknown action as damage. */
+    RECORDING_NEWER_ACTION,
     /* The remaining types are written by the simulator. */
     RECORDING_TRANSITION,
     RECORDING_MEMBERS,

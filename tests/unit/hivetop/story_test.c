@@ -374,6 +374,14 @@ TEST(only_the_change_of_links_that_was_requested_here_is_marked)
          {.kind = HIVE_EVENT_CUT, .node = "q1", .peer = "q2"},
          {.kind = HIVE_EVENT_CUT, .node = "q1", .peer = "q2, q3, q4, q5"},
          "q1 was cut off from q2, q3, q4, q5 by you"},
+        {{.kind = ACTION_DELAY, .node = "q1"},
+         {.kind = HIVE_EVENT_LOSSY, .node = "q1", .peer = "q2, q3, q4, q5", .reason = "loses 5 %"},
+         {.kind = HIVE_EVENT_DELAYED, .node = "q1", .peer = "q2, q3, q4, q5", .reason = "300 ms"},
+         "links were delayed between q1 and q2, q3, q4, q5 by you"},
+        {{.kind = ACTION_LOSE, .node = "q1"},
+         {.kind = HIVE_EVENT_LOSSY, .node = "q1", .peer = "q2", .reason = "loses 5 %"},
+         {.kind = HIVE_EVENT_LOSSY, .node = "q1", .peer = "q2, q3, q4, q5", .reason = "loses 5 %"},
+         "links were made lossy between q1 and q2, q3, q4, q5 by you"},
     };
     for (size_t i = 0; i < LENGTH(cases); i++) {
         struct model *model = calm_model(scene, 5, 0);
