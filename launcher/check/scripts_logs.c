@@ -86,7 +86,7 @@ static void depose(struct trial *trial, bool fails_calls)
 {
     int old = move_settle(trial, ALL);
     unsigned majority = move_cut_off(trial, ONLY(old));
-    traffic_capture(trial, ONLY(old), CAPTURE_LONGEST);
+    traffic_capture(trial, ONLY(old), CAPTURE_NEWEST_PUT);
     traffic_capture(trial, majority, CAPTURE_ELECTION);
     uint64_t put = move_strand(trial, old, 0, 1);
     trial_expect(trial, clients_await_spread(trial, old, put), "the old leader sent no entry");
@@ -191,7 +191,7 @@ void script_late_message(struct trial *trial)
                  "the leader sent no heartbeat");
     deliver_after_put(trial, old, "a heartbeat");
     old = move_settle(trial, ALL);
-    traffic_capture(trial, ONLY(old), CAPTURE_LONGEST);
+    traffic_capture(trial, ONLY(old), CAPTURE_NEWEST_PUT);
     clients_require(trial, PUT, 2, ALL);
     clients_await_spread(trial, old, trial->last_put);
     trial_expect(trial, traffic_has_captured(trial, ONLY(old), trial->alive), "the leader sent no entry");

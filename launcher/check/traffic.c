@@ -17,7 +17,7 @@ struct sighting {
     struct trial *trial;
     const struct transit *transit;
     bool is_lost, is_append;
-    uint64_t oldest_put;
+    uint64_t oldest_put, newest_put;
 };
 
 static struct trace *trace_of(struct trial *trial, uint64_t number)
@@ -79,11 +79,14 @@ static void repeat_captured(struct trial *trial, int from, int to, struct captur
     captured->is_lost = false;
 }
 
-static bool is_wanted(const struct sender *sender, const struct transit *transit)
+static bool is_wanted(const struct sender *sender, const struct transit *transit, uint64_t newest_put)
 {
+    const struct captured *captured = &sender->captured[transit->to];
     switch (sender->capture) {
-    case CAPTURE_LONGEST:
-        return transit->bytes > sender->captured[transit->to].data.size;
+    case CAPTURE_NEWEST_PUT:
+        if (captured->data.size && newest_put != captured->newest_put)
+            return newest_put > captured->newest_put;
+        return transit->bytes > captured->data.size;
     case CAPTURE_ELECTION:
         return !clue_is_append(&transit->clue);
     case CAPTURE_NO_ELECTION:
@@ -97,12 +100,13 @@ static bool is_wanted(const struct sender *sender, const struct transit *transit
     }
 }
 
-/* Duplicates a message if its sender's messages are being duplicated, and captures it if that is wanted. */
-static void copy(struct trial *trial, const struct transit *transit, bool is_lost)
+/* Duplicates a message if its sender's messages are being duplicated, and captures it if that is wanted.
+ * `newest_put` is the newest put in the message, or 0. */
+static void copy(struct trial *trial, const struct transit *transit, bool is_lost, uint64_t newest_put)
 {
     struct sender *sender = &trial->traffic.senders[transit->from];
     struct captured *captured = &sender->captured[transit->to];
-    bool is_captured = is_wanted(sender, transit);
+    bool is_captured = is_wanted(sender, transit, newest_put);
     if (trial->traffic.duplicating & ONLY(transit->from) && !is_lost &&
         sender->copies_left[transit->to]-- > 0) {
         repeat(trial, transit, trial->history.order, transit->from == trial->leader);
@@ -115,6 +119,7 @@ static void copy(struct trial *trial, const struct transit *transit, bool is_los
         hive_buffer_clear(&captured->data);
         hive_buffer_append(&captured->data, transit->data, transit->bytes);
         captured->clue = transit->clue;
+        captured->newest_put = newest_put;
         captured->is_lost = is_lost;
         captured->is_of_leader = transit->from == trial->leader;
         captured->order = trial->history.order;
@@ -178,6 +183,8 @@ static void on_value(void *context, uint64_t number)
         return;
     if (!sighting->oldest_put || number < sighting->oldest_put)
         sighting->oldest_put = number;
+    if (number > sighting->newest_put)
+        sighting->newest_put = number;
     if (!trace->sent[from])
         trace->sent_us[from] = trial_now_us(trial);
     trace->sent[from] |= ONLY(to);
@@ -323,7 +330,7 @@ void traffic_on_sent(void *context, const struct transit *transit, bool is_lost)
     count_sent(traffic, transit);
     struct sighting sighting = {trial, transit, .is_lost = is_lost};
     values_find(trial->value_base, transit->data, transit->bytes, on_value, &sighting);
-    copy(trial, transit, is_lost);
+    copy(trial, transit, is_lost, sighting.newest_put);
     if (is_lost)
         return;
     follow_repair(traffic, transit, sighting.oldest_put);

@@ -38,6 +38,8 @@ struct captured {
     struct clue clue;
     /* The position in the order of the history at which the message was sent. */
     uint64_t order;
+    /* The newest put in the message, or 0. */
+    uint64_t newest_put;
     /* The sender was the presumed leader. */
     bool is_of_leader;
     /* The message has not arrived yet, so delivering it duplicates nothing. */
@@ -48,7 +50,7 @@ struct captured {
 enum capture {
     CAPTURE_NONE,
     CAPTURE_LAST,
-    CAPTURE_LONGEST,
+    CAPTURE_NEWEST_PUT,  /* the longest of those that carry the newest put; of all, if none shows a put */
     CAPTURE_ELECTION,    /* the last one that seems to be no append */
     CAPTURE_NO_ELECTION, /* the last one that is not named like a vote or a request for one */
     CAPTURE_VOTE,        /* the last request for a real vote */

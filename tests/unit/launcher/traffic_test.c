@@ -1,9 +1,13 @@
 /* What `launcher check` remembers of the messages between replicas. */
 #include "check/traffic.h"
 
+#include <inttypes.h>
 #include <stdlib.h>
+#include <string.h>
 
 #include "check/trial.h"
+#include "check/values.h"
+#include "hive/memory.h"
 #include "hive/splitmix.h"
 #include "lib/unit.h"
 
@@ -47,4 +51,34 @@ TEST(an_election_does_not_replace_a_captured_reply)
     assert_int_equal(trial->traffic.senders[1].captured[0].clue.term, 3);
     traffic_finish(&trial->traffic);
     free(trial);
+}
+
+TEST(the_append_with_the_newest_put_is_captured_in_any_order)
+{
+    enum { PUTS = 5 };
+    struct hive_history_op ops[PUTS + 1];
+    for (int number = 0; number <= PUTS; number++)
+        ops[number] = (struct hive_history_op){.type = HIVE_HISTORY_PUT};
+    for (uint64_t seed = 1; seed <= 100; seed++) {
+        struct trial_request requests[PUTS + 1] = {0};
+        struct trial *trial = calloc(1, sizeof *trial);
+        trial->value_base = value_base(1);
+        trial->history = (struct hive_history){.ops = ops, .count = PUTS};
+        trial->requests = requests;
+        traffic_capture(trial, ONLY(0), CAPTURE_NEWEST_PUT);
+        uint64_t random = seed, newest = 0;
+        for (int i = 0; i < 4; i++) {
+            uint64_t put = 1 + hive_mix_next(&random) % PUTS;
+            int blanks = (int)(hive_mix_next(&random) % 10);
+            char *text = hive_format("[%" PRIu64 "]%*s", trial->value_base + put, blanks, "");
+            traffic_on_sent(trial, &(struct transit){0, 1, .data = text, .bytes = strlen(text)}, true);
+            free(text);
+            if (put > newest)
+                newest = put;
+        }
+        const char *captured = trial->traffic.senders[0].captured[1].data.data;
+        assert_int_equal(strtoull(captured + 1, NULL, 10), trial->value_base + newest);
+        traffic_finish(&trial->traffic);
+        free(trial);
+    }
 }
