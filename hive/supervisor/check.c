@@ -13,6 +13,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "base/released_texts.h"
 #include "description/exec_spec.h"
 #include "hive/clock.h"
 #include "hive/encoding.h"
@@ -69,6 +70,7 @@ static char *describe_check(struct check *check, int status)
     }
     while ((*line & 0xc0) == 0x80) /* the rest of a character whose beginning was dropped */
         line++;
+    hive_released_mask_records(line);
     bool is_text = *line && hive_is_utf8(line, strlen(line));
     char *description = hive_format("%s%s%s", result, is_text && *result ? ": " : "", is_text ? line : "");
     free(text);

@@ -15,6 +15,7 @@ static const struct hive_json_field terms_fields[] = {
     {"keep_ms", HIVE_JSON_NUMBER, HIVE_JSON_AT(struct task_terms, keep_ms),
      .present = offsetof(struct task_terms, has_keep)},
     {"restart", HIVE_JSON_CHOICE, HIVE_JSON_AT(struct task_terms, restart), .names = restart_names},
+    {"instance", HIVE_JSON_FLAG, HIVE_JSON_AT(struct task_terms, is_instance)},
     {"data", HIVE_JSON_TEXT, HIVE_JSON_AT(struct task_terms, data)},
     {"store", HIVE_JSON_TEXT, HIVE_JSON_AT(struct task_terms, store)},
     {"generation", HIVE_JSON_NUMBER, HIVE_JSON_AT(struct task_terms, generation)},

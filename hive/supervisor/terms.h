@@ -21,6 +21,8 @@ struct task_terms {
     int64_t keep_ms;
     /* The policy by which the drone restarts the program while it reaches no leader. */
     enum fsm_restart restart;
+    /* The task is an instance of a service. The launcher reads this for its warnings. */
+    bool is_instance;
     /* The name of the program's lasting directory, and the id of the store in which the leader expects it.
      * Both may be empty. */
     char data[TASK_DATA_NAME_BYTES], store[DRONE_STORE_BYTES];

@@ -7,6 +7,7 @@
 #include "base/released_texts.h"
 #include "cli/applications/application.h"
 #include "hive/clock.h"
+#include "reports/slow_stop.h"
 
 /* The time for reading the histories if no leader answers. The verb may be past its --timeout already. */
 #define READ_MS 3000
@@ -73,6 +74,14 @@ static struct slow_stop find_worst(const cJSON *events, int first_attempt)
     return worst;
 }
 
+static void print_warning(const struct hive_task *task, struct slow_stop stop)
+{
+    const char *name = *task->data ? task->data : cli_task_name(task);
+    char *warning = slow_stop_warning(stop, name, task->id, *task->service ? hive_task_label(task) : "");
+    cli_notice("warning: %s", warning);
+    free(warning);
+}
+
 /* Warns of the worst stop of the task `id` from `first_attempt` on, which may be LAST_ATTEMPT. Returns false
  * if no leader answers. */
 static bool warn_of_attempts(struct cli cli, const char *id, int first_attempt)
@@ -86,18 +95,11 @@ static bool warn_of_attempts(struct cli cli, const char *id, int first_attempt)
     struct slow_stop stop = first_attempt == LAST_ATTEMPT
                                 ? hive_released_slow_stop(task.detail)
                                 : find_worst(hive_json_find(json, "events"), first_attempt);
-    const char *name = *task.data ? task.data : cli_task_name(&task);
     if (!has_leader)
         cli_notice("warning: it is unknown whether %s was killed, as no leader answers: see 'hive tasks %s'",
                    id, id);
-    else if (stop.is_kill)
-        cli_notice("warning: %s (%s) was %s. What it had not saved is lost. Raise its stop_grace_period "
-                   "(--grace), or change its stop_signal (--stop-signal) if the program ignores that signal",
-                   name, id, stop.text);
     else if (stop.text)
-        cli_notice("warning: %s (%s): %s. Raise its stop_grace_period (--grace), so that a slower stop is "
-                   "not cut short",
-                   name, id, stop.text);
+        print_warning(&task, stop);
     cJSON_Delete(json);
     cJSON_Delete(cli_swap_problem(problem));
     return has_leader;

@@ -71,12 +71,33 @@ enum failure_cause hive_released_failure_cause(const char *detail)
     return CAUSE_NONE;
 }
 
+/* Returns the last part of `detail` that begins with `start`, or NULL. Supervisors up to 1.8.3 do not mask
+ * the output of a health check, which precedes their own records. */
+static const char *find_part(const char *detail, const char *start)
+{
+    const char *found = starts_with(detail, start) ? detail : NULL;
+    for (const char *at = strstr(detail, "; "); at; at = strstr(at + 2, "; "))
+        if (starts_with(at + 2, start))
+            found = at + 2;
+    return found;
+}
+
 struct slow_stop hive_released_slow_stop(const char *detail)
 {
     if (starts_with(detail, DETAIL_RESTARTED))
         return (struct slow_stop){0};
-    const char *killed = strstr(detail, SLOW_STOP_KILLED);
-    return (struct slow_stop){.text = killed ? killed : strstr(detail, SLOW_STOP_ENDED), .is_kill = killed};
+    const char *killed = find_part(detail, SLOW_STOP_KILLED);
+    const char *text = killed ? killed : find_part(detail, SLOW_STOP_ENDED);
+    return (struct slow_stop){
+        .text = text, .is_kill = killed, .is_shortened = text && strstr(text, SLOW_STOP_SHORTENED)};
+}
+
+void hive_released_mask_records(char *output)
+{
+    static const char *const phrases[] = {SLOW_STOP_KILLED, SLOW_STOP_ENDED, OUTPUT_LOST};
+    for (size_t i = 0; i < sizeof phrases / sizeof *phrases; i++)
+        for (char *found; (found = strstr(output, phrases[i]));)
+            *strchr(found, ' ') = '_';
 }
 
 enum hive_reason hive_released_reason(const char *text)

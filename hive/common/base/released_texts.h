@@ -23,17 +23,23 @@ enum failure_cause hive_released_failure_cause(const char *detail);
  * period, or has used more than half of that period. The state has no other record of a slow stop. */
 #define SLOW_STOP_KILLED "killed at the end of its grace period"
 #define SLOW_STOP_ENDED  "its stop took"
+/* The end of that part if the task had less than its own grace period. */
+#define SLOW_STOP_SHORTENED ", as shortened by the stop of its drone"
 /* The beginning of the "detail" of an attempt that its drone has restarted. The rest is about the earlier
  * run. */
 #define DETAIL_RESTARTED "restarted by its drone, which reached no leader"
 
 struct slow_stop {
     const char *text; /* points into the detail; NULL if the stop was not slow */
-    bool is_kill;
+    bool is_kill, is_shortened;
 };
 
 /* Returns what the "detail" of an attempt records about a slow stop at the end of that attempt. */
 struct slow_stop hive_released_slow_stop(const char *detail);
+
+/* Changes a program's `output`, which is to become a part of a "detail", so that no release takes it for a
+ * record of Hive. In each phrase that is searched for in a detail, the first space becomes an underscore. */
+void hive_released_mask_records(char *output);
 
 /* Returns the code for the "reason" text of a queen, or HIVE_REASON_NONE if the text is unknown. */
 enum hive_reason hive_released_reason(const char *text);
