@@ -181,6 +181,12 @@ static int write_drone_file(const struct exec *exec, struct hive_error *error)
     char text[96], *spared = hive_format("%s/" SUPERVISOR_SPARED_FILE, exec->directory);
     unlink(spared); /* that file was about an earlier drone */
     free(spared);
+    char *kept = hive_format("%s/" SUPERVISOR_KEPT_FILE, exec->directory);
+    if (exec->config->keep_programs)
+        task_directory_write(exec->directory, SUPERVISOR_KEPT_FILE, "", 0);
+    else
+        unlink(kept);
+    free(kept);
     struct hive_process self = hive_process_of(getpid());
     int used = snprintf(text, sizeof text, "%d %llu %lld %.16s", (int)self.pid,
                         (unsigned long long)self.started_at, (long long)exec->config->max_grace_ms,

@@ -351,6 +351,7 @@ static void take_signal(struct supervisor *supervisor)
         return;
     reap(supervisor); /* SIGCHLD is read later, and a program that has ended must keep its result */
     supervisor->is_drone_stopping = true;
+    supervisor->check_ms = 0; /* the launcher may have dismissed the drone, to kill the task at once */
     int64_t max_grace_ms = read_drone(supervisor).max_grace_ms;
     stop_task(supervisor, REASON_DRONE_STOPPED, MIN(grace_ms, max_grace_ms));
 }
@@ -556,7 +557,7 @@ static void describe_slow_stop(const struct supervisor *supervisor, int64_t ende
     double period_s = (double)(supervisor->grace_end_ms - supervisor->signalled_ms) / 1000;
     size_t used = strlen(status->detail), room = sizeof status->detail - used;
     const char *separator = used ? "; " : "";
-    const char *limit = is_grace_shortened(supervisor) ? ", as shortened by the stop of its drone" : "";
+    const char *limit = is_grace_shortened(supervisor) ? SLOW_STOP_SHORTENED : "";
     if (supervisor->has_killed)
         snprintf(status->detail + used, room, "%s" SLOW_STOP_KILLED " of %g s%s", separator, period_s, limit);
     else if (period_s > 0 && took_s > period_s / 2)

@@ -4,7 +4,7 @@
  *
  *     SIGTERM    stop the task. The value of a queued signal is the least grace period, in ms
  *     SIGUSR1    look for new commands (commands.h)
- *     SIGUSR2    the drone is stopping: stop the task soon, and report it as lost
+ *     SIGUSR2    the drone or its cluster is stopping: stop the task soon, and report it as lost
  *
  * The signals that mean something else to a node do no harm, since 'killall' sends them to both.
  *
@@ -23,8 +23,11 @@
  * expected back. */
 #define SUPERVISOR_DRONE_FILE "drone"
 
-/* There, too: exists if the launcher has killed the last drone without a request of the user. */
+/* There, too: exists if programs that are stopping keep their grace period when that file is removed. */
 #define SUPERVISOR_SPARED_FILE "spared"
+
+/* There, too: exists if the last drone had --on-exit keep. The launcher then does not stop the programs. */
+#define SUPERVISOR_KEPT_FILE "kept"
 
 /* In the task's directory, if the program is the client of a container engine: the command that removes the
  * container, as in exec_spec.h. */

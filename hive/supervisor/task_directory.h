@@ -13,6 +13,7 @@
  *     session       the name of the program's session
  *     status        how far it has come: struct task_status
  *     logged        exists once a drone has logged that its stop was slow
+ *     awaited       exists from a stop by the launcher until it has read the result
  *     output-N      standard output and error, from byte N on; the last two of these files are kept
  *     errors/       with "pipe": the output-N of standard error; see also attachment.h
  *     commands/     see commands.h

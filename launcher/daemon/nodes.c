@@ -16,6 +16,7 @@
 #include "control/cluster_status.h"
 #include "daemon/grace.h"
 #include "daemon/joining.h"
+#include "daemon/stopper.h"
 #include "hive/buffer.h"
 #include "hive/clock.h"
 #include "hive/file.h"
@@ -23,7 +24,7 @@
 #include "hive/process.h"
 #include "options/words.h"
 #include "process/children.h"
-#include "process/orphans.h"
+#include "process/warnings.h"
 #include "reports/replication_events.h"
 
 /* ---- what to do with a node ---- */
@@ -120,6 +121,7 @@ int nodes_open(struct nodes *nodes, struct cluster *cluster, const struct node_c
         .sys = hive_system_of(cluster_file),
         .command = command,
         .report = report,
+        .warnings = warnings_create(),
         .items = hive_calloc(cluster_file->node_count, sizeof *nodes->items),
     };
     cluster_file->event_count = 0; /* of an earlier run */
@@ -146,6 +148,8 @@ void nodes_close(struct nodes *nodes)
         free(nodes->items[i]);
     free(nodes->items);
     links_finish(&nodes->links);
+    if (nodes->warnings >= 0)
+        close(nodes->warnings);
 }
 
 bool nodes_find(const struct nodes *nodes, const char *name, size_t *i)
@@ -574,6 +578,8 @@ static int signal_node(struct nodes *nodes, size_t i, enum plan_action action, i
     };
     const struct hive_cluster_file_node *node = &nodes->cluster_file->nodes[i];
     struct plan *plan = &nodes->items[i]->plan;
+    if (action == PLAN_TERMINATE)
+        stopper_check(nodes, i);
     int64_t before_us = hive_clock_monotonic_us(); /* the event precedes its effects */
     /* A paused process would not handle SIGTERM. A later SIGCONT could reach it during its exit, where it
      * cancels the stop that LeakSanitizer waits for. */
@@ -585,11 +591,9 @@ static int signal_node(struct nodes *nodes, size_t i, enum plan_action action, i
     struct hive_event event = {.kind = signals[action].event,
                                .time_us = before_us - hive_clock_monotonic_us()};
     add_event(nodes, i, event);
-    if (action == PLAN_KILL && plan->was_terminated && !plan->is_forced) {
-        orphans_spare(node->data_directory);
+    if (action == PLAN_KILL && plan->was_terminated && !plan->is_forced)
         report_event(nodes->report, REPORT_BAD, node->name, "did not end within %d s: killing it (pid %d)",
                      (int)((plan->extension_ms + NODES_GRACE_MS) / 1000), (int)node->process.pid);
-    }
     plan_record(plan, action, now_ms);
     return 0;
 }
@@ -655,11 +659,14 @@ void nodes_end(struct nodes *nodes)
     if (!is_forced)
         nodes->ending_since_ms = hive_clock_monotonic_ms();
     nodes->is_ending = true;
+    nodes->is_killing = is_forced;
     for (size_t i = 0; i < nodes->cluster_file->node_count; i++) {
         struct plan *plan = &nodes->items[i]->plan;
         plan->wanted = RUN_DOWN;
         plan->is_restart = false;
-        plan->is_forced |= is_forced && plan->actual != RUN_DOWN;
+        plan->is_forced |= is_forced && plan->actual != RUN_DOWN && nodes->items[i]->stopper != STOPPER_KILLS;
+        if (!is_forced && plan->actual == RUN_DOWN)
+            stopper_start(nodes, i);
     }
     char *names = nodes_up(nodes);
     if (names)
@@ -691,6 +698,8 @@ static void take_end(struct nodes *nodes, size_t i, int status)
     struct node *node = nodes->items[i];
     char how[64];
     int pid = (int)file_node->process.pid;
+    /* A drone that ends with status 0 before its programs has got a second request from the user. */
+    node->was_cut_short = node->plan.was_terminated ? node->plan.is_forced : status == 0;
     node->plan.is_restart |= joining_retries(nodes, i);
     bool was_killed = node->plan.was_killed, was_wanted = plan_record_end(&node->plan);
     bool was_starting = file_node->state == HIVE_NODE_STARTING;
@@ -713,6 +722,10 @@ static void take_end(struct nodes *nodes, size_t i, int status)
                      how, file_node->log_path);
         log_tail_report(file_node->log_path, node->log_offset, nodes->report);
     }
+    if (file_node->host)
+        stopper_copy_warnings(nodes, i);
+    stopper_check(nodes, i);
+    stopper_start(nodes, i);
 }
 
 /* Pausing and resuming a node from outside is accepted as if it had been requested here. */
@@ -763,6 +776,8 @@ void nodes_take_status(struct nodes *nodes, pid_t pid, int status)
         take_pause(nodes, i);
     else if (WIFCONTINUED(status))
         take_resume(nodes, i);
+    else if (nodes->items[i]->stopper != STOPPER_NONE)
+        stopper_take_end(nodes, i, status);
     else
         take_end(nodes, i, status);
 }

@@ -96,6 +96,9 @@ struct grace {
     int64_t poll_at_ms; /* monotonic */
 };
 
+/* What the node's process does if it is a stopper: see stopper.h. */
+enum stopper { STOPPER_NONE, STOPPER_STOPS, STOPPER_KILLS };
+
 struct node {
     struct nodes *nodes;
     struct plan plan;
@@ -125,6 +128,9 @@ struct node {
     struct fault_sync faults;
     struct joining joining;
     struct grace grace;
+    enum stopper stopper;
+    /* The user's second request has ended the node's last process while it was stopping its programs. */
+    bool was_cut_short;
 };
 
 /* Set by nodes_open; the event loop and the operations read and change the rest. */
@@ -151,8 +157,11 @@ struct nodes {
     int64_t held_tasks;
     /* The start is complete, and was reported. */
     bool is_ready;
-    bool is_ending;
+    /* The end of the cluster was requested, and was requested again. */
+    bool is_ending, is_killing;
     int64_t ending_since_ms; /* monotonic */
+    /* A descriptor: see process/warnings.h. */
+    int warnings;
     /* The cluster file must be written. */
     bool is_changed;
 };

@@ -549,6 +549,14 @@ static bool has_keeper_run(const struct connection *connection)
     return has_run;
 }
 
+bool hosts_is_connected(const struct hosts *hosts, const char *destination)
+{
+    for (size_t i = 0; hosts && i < hosts->count; i++)
+        if (strcmp(hosts->items[i].destination, destination) == 0)
+            return hosts->items[i].ssh.pid && has_keeper_run(&hosts->items[i]);
+    return false;
+}
+
 void hosts_take_status(struct hosts *hosts, pid_t pid, int status)
 {
     for (size_t i = 0; hosts && i < hosts->count && (WIFEXITED(status) || WIFSIGNALED(status)); i++) {

@@ -58,6 +58,9 @@ char **hosts_make_relay(struct hosts *hosts, const struct hive_cluster_file_node
 /* Lists the hosts to which there is a connection. The caller finishes the list. */
 struct host_list hosts_connected(const struct hosts *hosts);
 
+/* Returns true if there is a connection to the host `destination`. */
+bool hosts_is_connected(const struct hosts *hosts, const char *destination);
+
 /* Handles a status of waitpid, if it belongs to a process of this module. */
 void hosts_take_status(struct hosts *hosts, pid_t pid, int status);
 

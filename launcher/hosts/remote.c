@@ -26,6 +26,7 @@
 #include "options/words.h"
 #include "process/children.h"
 #include "process/orphans.h"
+#include "process/programs.h"
 
 static int fail(const char *what, const struct hive_error *error)
 {
@@ -364,8 +365,18 @@ static void send_status(int output, int status)
     hive_file_write_all(output, bytes, sizeof bytes);
 }
 
-static void signal_node(struct hive_process node, int number)
+/* Writes warnings about the slow stops on the node `name` to its log, where the launcher finds them. */
+static void check_programs(const char *name)
 {
+    char *data = hive_format(REMOTE_DATA, name);
+    programs_visit_and_print(data, PROGRAMS_COUNT);
+    free(data);
+}
+
+static void signal_node(struct hive_process node, const char *name, int number)
+{
+    if (number == SIGTERM)
+        check_programs(name);
     if (number == SIGTERM)
         stop_signal_send(node);
     else if (number == SIGINT)
@@ -385,10 +396,13 @@ static void run_node(struct hive_process node, const char *name, const char *kee
                                        {.fd = kill_ms == INT64_MAX ? input : -1, .events = POLLIN}};
         poll(descriptors, 2, CHECK_MS);
         for (int received; (received = next_signal(signals));)
-            signal_node(node, received);
+            signal_node(node, name, received);
         while (waitpid(node.pid, &status, WNOHANG | WUNTRACED | WCONTINUED) > 0) {
+            bool has_ended = !WIFSTOPPED(status) && !WIFCONTINUED(status);
+            if (has_ended)
+                check_programs(name);
             send_status(output, status);
-            if (!WIFSTOPPED(status) && !WIFCONTINUED(status))
+            if (has_ended)
                 return;
         }
         uint8_t number;
@@ -396,7 +410,7 @@ static void run_node(struct hive_process node, const char *name, const char *kee
         if (descriptors[1].revents && read(input, &number, 1) == 1) {
             /* The relay can swap SIGCONT and SIGTERM; nodes_act says why their order matters. */
             if (number != SIGCONT || last != SIGTERM || hive_process_is_stopped(node))
-                signal_node(node, number);
+                signal_node(node, name, number);
             last = number;
         } else {
             is_alone |= descriptors[1].revents != 0;
@@ -449,6 +463,8 @@ bool remote_main(int argc, char **argv, int *status)
                               strtoll(argv[5], NULL, 10));
     else if (argc == 4 && strcmp(argv[1], REMOTE_FEEDER) == 0)
         *status = feeder_main(argv[2], (int)strtol(argv[3], NULL, 10));
+    else if (argc == 4 && strcmp(argv[1], ORPHANS_STOPPER) == 0)
+        *status = orphans_stop_main(argv[3], strcmp(argv[2], "kill") == 0);
     else
         return false;
     return true;

@@ -37,9 +37,10 @@
 #define REMOTE_DATA        "./data/%s"
 #define REMOTE_BACKUP      "./run/share/backup"
 #define REMOTE_HIVE        "./run/bin/hive"
+#define REMOTE_LAUNCHER    "./run/bin/launcher"
 
-/* If the arguments are those of one of these processes, runs as that, sets the exit status and returns true.
- * Otherwise returns false. */
+/* If the arguments are those of one of these processes or of a stopper (process/orphans.h), runs as that,
+ * sets the exit status and returns true. Otherwise returns false. */
 bool remote_main(int argc, char **argv, int *status);
 
 #endif

@@ -13,6 +13,7 @@
 #include "base/stop_signal.h"
 #include "hive/api.h"
 #include "process/ending.h"
+#include "process/warnings.h"
 #include "run/artifacts.h"
 #include "run/command.h"
 #include "run/faults.h"
@@ -167,8 +168,10 @@ static int use_cluster(const struct start *start, const char *cluster)
     int status = hive_target_find(NULL, cluster, &target, &error)
                      ? hive_options_fail(HIVE_EXIT_FAILED, &error)
                      : run_command((const struct run *)start, &cluster_file, &target, &command);
+    int warnings = warnings_open(cluster_file.launcher);
     if (!stop_signal_send(cluster_file.launcher))
         ending_await(&cluster_file, true);
+    warnings_print(warnings);
     command_finish(&command);
     hive_target_finish(&target);
     hive_cluster_file_finish(&cluster_file);

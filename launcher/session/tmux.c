@@ -18,6 +18,7 @@
 #include "options/words.h"
 #include "process/children.h"
 #include "process/ending.h"
+#include "process/warnings.h"
 
 /* ---- commands ---- */
 
@@ -412,18 +413,21 @@ static int show_session(const struct tmux *tmux)
     struct hive_error gone;
     char state[64];
     char *target = hive_format("=%s", tmux->session);
+    int warnings = warnings_open(cluster_file->launcher);
     int result = show(tmux, NULL);
     words_copy(&words, "tmux", "has-session", "-t", target, ";", "show-options", "-sv", "exit-unattached",
                ";", "list-clients", "-F", "client");
     /* "on", and no clients: the server is just ending. */
     bool is_left = tmux_call_run(&words, state, sizeof state, &gone) == 0 && strcmp(state, "on") != 0;
     free(target);
+    bool has_ended = !result && !is_left && ending_await(cluster_file, true);
+    warnings_print(warnings); /* the launcher's window is gone */
     if (result)
         return result;
     if (is_left)
         printf("%s keeps running: 'tmux attach -t %s' shows it again, 'launcher stop --cluster %s' ends it\n",
                cluster_file->name, tmux->session, cluster_file->name);
-    else if (ending_await(cluster_file, true))
+    else if (has_ended)
         printf("%s has ended\n", cluster_file->name);
     else
         return hive_error_set(tmux->error, -ETIMEDOUT, "%s has not ended yet: its launcher is process %d",

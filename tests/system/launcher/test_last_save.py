@@ -362,7 +362,7 @@ def test_a_drone_that_hangs_is_killed_without_its_programs(shop):
     for _ in range(2):
         assert "its stop took" in shop.history()
         shop.run("launcher stop")
-    assert pathlib.Path(shop.state.path("shop", "logs", "d1.log")).read_text().count("its stop took") == 1
+    assert pathlib.Path(shop.state.path("shop", "logs", "d1.log")).read_text().count("slow stop of a task with data") == 1
 
 
 @pytest.mark.parametrize("first, second", [("launcher", "launcher"), ("stop", "launcher"), ("top", "top"), ("stop", "kill"),

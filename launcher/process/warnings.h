@@ -1,0 +1,29 @@
+/* Passes a launcher's warnings about programs to the commands that wait for it, such as 'launcher stop'.
+ *
+ * The launcher appends the warnings to a file in memory. A command opens that file through /proc before its
+ * request, and reads it afterwards. So the warnings outlast the launcher and the cluster's directory, and
+ * need no room on a disk. */
+#ifndef PROCESS_WARNINGS_H
+#define PROCESS_WARNINGS_H
+
+#include "hive/process.h"
+#include "process/report.h"
+
+/* The beginning of each line that is a warning. No line that a node logs or a task prints begins like it. */
+#define WARNING_START "launcher: warning: "
+
+/* Creates the file in the launcher. Returns its descriptor, or -1, which warnings_publish accepts. */
+int warnings_create(void);
+
+/* Reports each warning among the lines of `text` as an event of `node`, and appends it to `file`. Changes
+ * `text`, which may be NULL. */
+void warnings_publish(int file, struct report *report, const char *node, char *text);
+
+/* Opens the file of `launcher` at its present end. Returns a descriptor, or -1 if the launcher has no such
+ * file, as with an older release. */
+int warnings_open(struct hive_process launcher);
+
+/* Prints the warnings since warnings_open to standard error, and closes `file`, which may be -1. */
+void warnings_print(int file);
+
+#endif
