@@ -75,9 +75,7 @@ void answer_unavailable(struct hive_request *request, const char *type, const ch
     hive_buffer_finish(&detail);
 }
 
-/* The reasons for which membership changes and transfers are refused, and what to do about them.
- * Two of them are temporary. */
-static void refuse(struct hive_request *request, enum raft_status status)
+void answer_refusal(struct hive_request *request, enum raft_status status)
 {
     const char *type = "refused", *detail = "the leader refused this";
     bool passes = false;
@@ -132,6 +130,27 @@ static void refuse(struct hive_request *request, enum raft_status status)
         type = "not-voter";
         detail = "this member has no vote: promote it first, or choose another one";
         break;
+    case RAFT_ALREADY_LEADER:
+        type = "already-leader";
+        detail = "this queen is the leader, which has no election timeout: choose a follower";
+        break;
+    case RAFT_READ_LEASE:
+        type = "read-lease";
+        detail = "queens with --read-lease rely on their timeouts: after an early election, the old leader "
+                 "could answer reads with old data";
+        break;
+    case RAFT_DISK_STALLED:
+        type = "disk-stalled";
+        detail = "this queen may not be a candidate, because its disk has stalled and cannot store a vote";
+        break;
+    case RAFT_ENTRIES_LOST:
+        type = "entries-lost";
+        detail = "this queen may not be a candidate, because its log lacks entries that it has acknowledged";
+        break;
+    case RAFT_STOPPED:
+        type = "stopped";
+        detail = "this queen may not be a candidate, because it is stopping or has halted: see its log";
+        break;
     }
     if (passes)
         hive_request_set_header(request, "Retry-After", "1");
@@ -172,7 +191,7 @@ bool answer_unless_done(struct hive_request *request, const struct queen_answer 
         set_age(request, answer);
         return false;
     case QUEEN_REFUSED:
-        refuse(request, answer->refusal);
+        answer_refusal(request, answer->refusal);
         return true;
     case QUEEN_NOT_LEADER:
         if (answer->leader)

@@ -15,6 +15,10 @@
  * Hive-Data-Age-Ms is set already. */
 bool answer_unless_done(struct hive_request *request, const struct queen_answer *answer);
 
+/* Answers with the reason why a membership change, a transfer or a time-out was refused, and with what to do
+ * about it. */
+void answer_refusal(struct hive_request *request, enum raft_status status);
+
 /* Redirects the client to the leader and returns true if another queen leads. For requests that the leader
  * must get from the client itself; call it before answer_unless_done. */
 bool answer_redirect(struct hive_request *request, const struct queen_answer *answer);

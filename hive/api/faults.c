@@ -1,7 +1,10 @@
-/* GET and PUT /faults: the simulated network faults of this node. Only with --enable-faults, because cutting
- * off queens can stop a cluster. */
+/* The routes under /faults: the simulated network faults of this node, and the time-out of a queen. They need
+ * --enable-faults, because they can stop a cluster. */
 #include "faults/faults.h"
 
+#include <inttypes.h>
+
+#include "api/answer.h"
 #include "api/node.h"
 #include "api/routes.h"
 #include "queen/queen.h"
@@ -48,4 +51,17 @@ void handle_put_faults(struct hive_request *request, void *context)
             "queens with --read-lease rely on their timeouts, which cannot be changed");
     else
         reply_rules(request, node);
+}
+
+void handle_time_out(struct hive_request *request, void *context)
+{
+    struct node *node = context;
+    if (answer_if_disabled(request, node) || answer_if_drone(request, node))
+        return;
+    raft_term term;
+    enum raft_status status = queen_time_out(node->queen, &term);
+    if (status == RAFT_OK)
+        answer_json(request, 200, "{\"result\":\"OK\",\"term\":%" PRIu64 "}", term);
+    else
+        answer_refusal(request, status);
 }

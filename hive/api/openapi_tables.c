@@ -81,6 +81,7 @@ const struct api_document api_documents[] = {
     {"Faults", .fields = "rules [Fault]"},
     {"NewFault", .fields = "to text, cut? flag, delay_ms? int, jitter_ms? int, loss_percent? number"},
     {"NewFaults", .fields = "rules [NewFault], slow? int, tie? flag"},
+    {"TimedOut", .fields = "result text, term int"},
 
     {"Members", .fields =
                     "id text, address text, standing Standing, leader text|null, now_ms int, last_index int, "
@@ -725,6 +726,7 @@ const struct api_operation api_operations[] = {
 
     {OPERATION(get_faults), .answer = "Faults"},
     {OPERATION(put_faults), .body = "NewFaults", .answer = "Faults", .problems = "409"},
+    {OPERATION(time_out), .answer = "TimedOut", .problems = "409"},
 
     {OPERATION(get_authority), .answer = "application/x-pem-file", .problems = "404"},
     {OPERATION(make_join_tokens), .parameters = "forward", .body = "NewJoinTokens", .answer = "JoinTokens",

@@ -41,6 +41,8 @@ const struct hive_route node_routes[] = {
      "The faults that this node applies to its outgoing messages"},
     {"PUT", "/faults", handle_put_faults, HIVE_ACCESS_TOKEN, HIVE_BODY_BYTES,
      "Drops or delays messages to other nodes"},
+    {"POST", "/faults/time_out", handle_time_out, HIVE_ACCESS_TOKEN, HIVE_BODY_BYTES,
+     "Makes this queen a candidate in the next term at once"},
 
     {"GET", "/ca", handle_get_authority, HIVE_ACCESS_ANYONE, 0, "The certificate of the cluster's authority"},
     {"POST", "/join_tokens", handle_make_join_tokens, HIVE_ACCESS_TOKEN, HIVE_BODY_BYTES,

@@ -36,6 +36,7 @@ void handle_undrain_drone(struct hive_request *request, void *context);
 
 void handle_get_faults(struct hive_request *request, void *context);
 void handle_put_faults(struct hive_request *request, void *context);
+void handle_time_out(struct hive_request *request, void *context);
 
 void handle_submit_task(struct hive_request *request, void *context);
 void handle_list_tasks(struct hive_request *request, void *context);

@@ -1315,6 +1315,16 @@ bool queen_slow_down(struct queen *queen, int64_t factor, bool is_tied)
     return true;
 }
 
+enum raft_status queen_time_out(struct queen *queen, raft_term *term)
+{
+    if (queen->is_stopping)
+        return RAFT_STOPPED;
+    enum raft_status status = replica_time_out(queen->replica, hive_clock_monotonic_ms());
+    *term = raft_current_term(replica_raft(queen->replica));
+    run_again(queen);
+    return status;
+}
+
 /* ---- status ---- */
 
 void queen_status(struct queen *queen, struct queen_status *status)

@@ -187,6 +187,10 @@ raft_id queen_id(const struct queen *queen);
  * on its timeouts for reads (read_lease), so nothing was changed. */
 bool queen_slow_down(struct queen *queen, int64_t factor, bool is_tied);
 
+/* Makes this queen a candidate at once, and stores the new term in `*term`. Any other result than RAFT_OK is
+ * the reason why nothing was changed. See RAFT_EVENT_TIME_OUT. */
+enum raft_status queen_time_out(struct queen *queen, raft_term *term);
+
 /* The time until the election timeout or, for the leader, the next heartbeat. */
 int64_t queen_timer_ms(const struct queen *queen);
 

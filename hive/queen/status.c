@@ -125,9 +125,13 @@ static struct reason reason(const struct status_tracker *tracker, const struct s
     /* An election that takes longer than this has found no majority. */
     if (now_ms - tracker->leaderless_since_ms >= 3 * input->election_timeout_ms)
         return (struct reason){HIVE_REASON_NO_QUORUM, "no contact with a quorum"};
+    const struct reason no_leader_yet = {HIVE_REASON_NO_LEADER_YET, "no leader yet"};
     if (tracker->transition_count <= 1)
-        return (struct reason){HIVE_REASON_NO_LEADER_YET, "no leader yet"};
+        return no_leader_yet;
     const struct raft_transition *last = &tracker->transitions[tracker->transition_count - 1].transition;
+    /* Programs before 1.9.0 do not know this reason, and would report it as a problem of the queen. */
+    if (last->reason_code == HIVE_REASON_TIMED_OUT_BY_USER)
+        return no_leader_yet;
     return (struct reason){last->reason_code, last->reason};
 }
 

@@ -83,6 +83,7 @@ static bool is_repetition(const struct trace_event *event, const struct trace_ev
         return false; /* their callers limit these */
     return before->kind == event->kind && before->term == event->term && before->peer == event->peer &&
            before->from == event->from && before->voters == event->voters &&
+           before->is_of_pre_vote == event->is_of_pre_vote &&
            (event->kind != HIVE_EVENT_REFUSED || before->reason_code == event->reason_code) &&
            event->time_us - before->last_us < REPEATED_US;
 }
@@ -214,6 +215,7 @@ static void add_ballot(struct trace *trace, const struct raft_message *reply, ra
                                                                                : HIVE_EVENT_VOTED,
                                                  .term = term,
                                                  .peer = reply->to,
+                                                 .is_of_pre_vote = ballot->pre_vote,
                                                  .reason = refusals[ballot->refusal].text,
                                                  .reason_code = refusals[ballot->refusal].code});
 }
@@ -276,6 +278,8 @@ void trace_role(struct trace *trace, const struct raft *raft, const struct raft_
     trace->leader = 0;
     if (change->reason_code == HIVE_REASON_TRANSFER && trace->term + 1 == event.term && trace->last_leader)
         event.peer = trace->last_leader; /* a pre-vote may have come before the leader's message */
+    if (change->reason_code == HIVE_REASON_TIMED_OUT_BY_USER)
+        event.peer = 0; /* it has lost no leader; older programs would report a missing heartbeat */
     /* A leader that this queen has never known as a member may have joined lately. */
     bool was_member = trace_address_of(trace, event.peer)[0];
     EVENT_LEADER_IS_REMOVED(&event) = was_member && !raft_configuration_find(configuration, event.peer);

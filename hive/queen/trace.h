@@ -51,6 +51,8 @@ struct trace_event {
     /* 0: none. */
     raft_id peer;
     int voters;
+    /* A refusal answers a pre-vote, so the refusal of the vote itself is no repetition. Not exported. */
+    bool is_of_pre_vote;
     /* Static; NULL: none. */
     const char *reason;
     enum hive_reason reason_code;

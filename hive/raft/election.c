@@ -51,6 +51,7 @@ static void become_candidate(struct raft *raft, enum hive_reason reason, bool tr
     raft_set_hard_state(raft, raft->term + 1, raft->config.id);
     raft->leader = 0;
     raft->candidate_since_ms = raft->now_ms;
+    raft->is_timed_out_by_user = reason == HIVE_REASON_TIMED_OUT_BY_USER;
     raft_set_role(raft, RAFT_CANDIDATE, reason);
     raft_restart_election_timer(raft);
     begin_election(raft, raft->term, transfer);
@@ -140,7 +141,7 @@ void raft_election_timeout(struct raft *raft)
         return;
     }
     if (raft->role == RAFT_CANDIDATE && !raft->pre_voting && raft->now_ms < raft->votes_until_ms) {
-        request_votes(raft, raft->term, false); /* in case they were lost */
+        request_votes(raft, raft->term, raft->is_timed_out_by_user); /* in case they were lost */
         if (raft->election_deadline_ms > raft->votes_until_ms)
             raft->election_deadline_ms = raft->votes_until_ms;
         return;
@@ -230,6 +231,33 @@ void raft_election_on_reply(struct raft *raft, const struct raft_message *messag
     if (peer->ballot == RAFT_BALLOT_OUTSTANDING)
         peer->ballot = reply->vote_granted ? RAFT_BALLOT_GRANTED : RAFT_BALLOT_REFUSED;
     count_votes(raft);
+}
+
+/* ---- a server that the user times out ---- */
+
+static enum raft_status check_time_out(const struct raft *raft)
+{
+    /* §6.4.1: the leader would go on answering reads under its lease while another one is elected. */
+    if (raft->config.read_lease)
+        return RAFT_READ_LEASE;
+    if (raft->role == RAFT_LEADER)
+        return RAFT_ALREADY_LEADER;
+    if (raft_membership_status(raft) != RAFT_STATUS_VOTER)
+        return RAFT_NOT_VOTER;
+    if (raft_disk_is_stalled(raft))
+        return RAFT_DISK_STALLED;
+    if (raft_lacks_acknowledged(raft))
+        return RAFT_ENTRIES_LOST;
+    return RAFT_OK;
+}
+
+/* This is the election of Fig. 2, without the two extensions that protect a working leader: the pre-vote
+ * (§9.6), and the voters' refusal while they have a leader (§4.2.3). Safety depends on neither. */
+void raft_election_on_user_time_out(struct raft *raft)
+{
+    raft->update->status = check_time_out(raft);
+    if (raft->update->status == RAFT_OK)
+        become_candidate(raft, HIVE_REASON_TIMED_OUT_BY_USER, true);
 }
 
 /* ---- the target of a leadership transfer ---- */

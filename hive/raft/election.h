@@ -7,6 +7,9 @@
 /* The election timeout has passed: requests pre-votes, or votes if pre-vote is off. */
 void raft_election_timeout(struct raft *raft);
 
+/* Handles RAFT_EVENT_TIME_OUT, and sets the status of the update. */
+void raft_election_on_user_time_out(struct raft *raft);
+
 /* If this cluster is new, there is no leader to wait for. */
 void raft_election_first(struct raft *raft);
 

@@ -159,7 +159,8 @@ struct raft_request_vote {
     raft_term last_log_term;
     /* §9.6: a request for a pre-vote in `term`; no term changes. */
     bool pre_vote;
-    /* §4.2.3: a leadership transfer, not a disturbance. */
+    /* §4.2.3: not a disturbance, so a voter judges the request even while it has a leader. A leadership
+     * transfer sets this, and so does RAFT_EVENT_TIME_OUT. */
     bool transfer;
     /* The index of the candidate's newest configuration. */
     raft_index configuration_index;
@@ -279,6 +280,9 @@ enum raft_event_type {
     RAFT_EVENT_TIMING,
     /* Like RAFT_EVENT_SNAPSHOT, for the newest snapshot: `compact.snapshot` is not used. */
     RAFT_EVENT_COMPACT,
+    /* The user times this server out: if the status is OK, it has become a candidate in the next term (Fig. 2),
+     * without a pre-vote. */
+    RAFT_EVENT_TIME_OUT,
 };
 
 /* See struct raft_config. */
@@ -318,7 +322,7 @@ struct raft_event {
     };
 };
 
-/* Why a proposal, read, change or transfer was refused. Then nothing was changed. */
+/* Why a proposal, read, change, transfer or time-out was refused. Then nothing was changed. */
 enum raft_status {
     RAFT_OK,
     RAFT_NOT_LEADER,
@@ -332,7 +336,12 @@ enum raft_status {
     RAFT_LAST_VOTER,     /* REMOVE: no voter would be left */
     RAFT_NO_MAJORITY,    /* a majority of the new voters does not reply */
     RAFT_GROUP_FULL,     /* HIVE_QUEENS */
-    RAFT_NOT_VOTER,      /* TRANSFER to a non-voter, or to itself */
+    RAFT_NOT_VOTER,      /* TRANSFER to a non-voter, or to itself; TIME_OUT of a non-voter */
+    RAFT_ALREADY_LEADER, /* TIME_OUT: a leader has no election timeout */
+    RAFT_READ_LEASE,     /* TIME_OUT: leases for reads rely on the timeouts */
+    RAFT_DISK_STALLED,   /* TIME_OUT: the disk cannot store a vote */
+    RAFT_ENTRIES_LOST,   /* TIME_OUT: see raft_lacks_acknowledged */
+    RAFT_STOPPED,        /* TIME_OUT: the caller of the core is stopping or has halted */
 };
 
 struct raft_read {
@@ -400,7 +409,7 @@ struct raft_update {
 
     /* ---- for clients ---- */
 
-    /* The result of this step's proposal, read, change or transfer. */
+    /* The result of this step's proposal, read, change, transfer or time-out. */
     enum raft_status status;
     /* Index of the first proposed command; the others follow it. Their term is `term`. */
     raft_index proposed_first;

@@ -34,6 +34,7 @@ void raft_set_hard_state(struct raft *raft, raft_term term, raft_id voted_for)
 static const char *const reason_texts[HIVE_REASONS] = {
     [HIVE_REASON_NEW_CLUSTER] = "new cluster",
     [HIVE_REASON_ELECTION_TIMEOUT] = "election timeout",
+    [HIVE_REASON_TIMED_OUT_BY_USER] = "timed out by the user",
     [HIVE_REASON_LEADER_ENDED] = "leader process ended",
     [HIVE_REASON_PRE_VOTE_WON] = "won the pre-vote",
     [HIVE_REASON_PRE_VOTE_LOST] = "lost the pre-vote",

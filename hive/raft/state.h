@@ -160,6 +160,8 @@ struct raft {
 
     /* Requests pre-votes; the term is not raised yet. */
     bool pre_voting;
+    /* The user has started the election of the current term; see RAFT_EVENT_TIME_OUT. */
+    bool is_timed_out_by_user;
     /* When it became a candidate in the current term. */
     int64_t candidate_since_ms;
     /* The votes of the last election did not arrive within this time; 0: there was no such election since the

@@ -149,6 +149,9 @@ static void on_event(struct raft *raft, const struct raft_event *event)
     case RAFT_EVENT_TIMING:
         on_timing(raft, event->timing);
         break;
+    case RAFT_EVENT_TIME_OUT:
+        raft_election_on_user_time_out(raft);
+        break;
     }
 }
 

@@ -1071,6 +1071,17 @@ void replica_set_timing(struct replica *replica, int64_t now_ms, const struct ra
     handle_event(replica, now_ms, &(struct raft_event){.type = RAFT_EVENT_TIMING, .timing = timing});
 }
 
+enum raft_status replica_time_out(struct replica *replica, int64_t now_ms)
+{
+    if (replica->is_halted)
+        return RAFT_STOPPED;
+    struct raft_update update;
+    replica->now_ms = now_ms;
+    replica_step(replica, &(struct raft_event){.type = RAFT_EVENT_TIME_OUT}, NULL, &update);
+    after_step(replica);
+    return update.status;
+}
+
 void replica_bootstrap(struct replica *replica, int64_t now_ms, const struct raft_configuration *bootstrap)
 {
     handle_event(replica, now_ms, &(struct raft_event){.type = RAFT_EVENT_BOOTSTRAP, .bootstrap = bootstrap});

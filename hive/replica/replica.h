@@ -254,6 +254,8 @@ void replica_leader_gone(struct replica *replica, int64_t now_ms, raft_id leader
 void replica_slept(struct replica *replica);
 /* Changes the timeouts; see RAFT_EVENT_TIMING. */
 void replica_set_timing(struct replica *replica, int64_t now_ms, const struct raft_timing *timing);
+/* Starts an election at once, or returns why not; see RAFT_EVENT_TIME_OUT. */
+enum raft_status replica_time_out(struct replica *replica, int64_t now_ms);
 /* The space that is left on the disk; -1: not known. With little, snapshots are taken earlier, so the log is
  * short. If the disk is full, a leader also refuses writes that need space. */
 void replica_set_disk(struct replica *replica, int64_t now_ms, int64_t free_bytes, bool is_full);

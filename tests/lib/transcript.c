@@ -370,6 +370,12 @@ static void do_transfer(struct transcript *play)
     raft_network_transfer(play->network, node_at(play, 1), number_at(play, 2));
 }
 
+/* user-time-out NODE: it starts an election at once */
+static void do_user_time_out(struct transcript *play)
+{
+    raft_network_step(play->network, node_at(play, 1), (struct raft_event){.type = RAFT_EVENT_TIME_OUT});
+}
+
 /* leader-gone NODE LEADER */
 static void do_leader_gone(struct transcript *play)
 {
@@ -454,6 +460,7 @@ static const struct {
     {"transfer", do_transfer},
     {"truncate", do_truncate},
     {"unreachable", do_unreachable},
+    {"user-time-out", do_user_time_out},
 };
 
 static void run_command(struct transcript *play, const char *line)

@@ -132,6 +132,10 @@ static const char *status_name(enum raft_status status)
         [RAFT_NO_MAJORITY] = "no majority",
         [RAFT_GROUP_FULL] = "group full",
         [RAFT_NOT_VOTER] = "not voter",
+        [RAFT_ALREADY_LEADER] = "already leader",
+        [RAFT_READ_LEASE] = "read lease",
+        [RAFT_DISK_STALLED] = "disk stalled",
+        [RAFT_ENTRIES_LOST] = "entries lost",
     };
     return names[status];
 }

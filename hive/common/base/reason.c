@@ -10,6 +10,7 @@ const char *const hive_reason_names[] = {
     [HIVE_REASON_STARTED] = "started",
     [HIVE_REASON_NEW_CLUSTER] = "new-cluster",
     [HIVE_REASON_ELECTION_TIMEOUT] = "election-timeout",
+    [HIVE_REASON_TIMED_OUT_BY_USER] = "timed-out-by-user",
     [HIVE_REASON_LEADER_ENDED] = "leader-ended",
     [HIVE_REASON_PRE_VOTE_WON] = "pre-vote-won",
     [HIVE_REASON_PRE_VOTE_LOST] = "pre-vote-lost",

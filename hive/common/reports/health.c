@@ -361,8 +361,9 @@ bool hive_health_is_pre_vote(const struct hive_health *health, size_t at)
         return transition->term == health->transitions[at - 1].term;
     /* The term before it is no longer reported. */
     bool has_won = health->transition_count > 1 && health->transitions[1].state == HIVE_RAFT_LEADER;
-    return !has_won && hive_reason_of(transition) != HIVE_REASON_PRE_VOTE_WON &&
-           hive_reason_of(transition) != HIVE_REASON_TRANSFER;
+    enum hive_reason reason = hive_reason_of(transition);
+    return !has_won && reason != HIVE_REASON_PRE_VOTE_WON && reason != HIVE_REASON_TRANSFER &&
+           reason != HIVE_REASON_TIMED_OUT_BY_USER;
 }
 
 bool hive_health_is_pre_voting(const struct hive_health *health)

@@ -450,6 +450,14 @@ def faults(api, queen):
     api.call(queen, "GET", "/healthz?drones=0")
     api.call(queen, "PUT", "/faults", {"rules": []})
 
+def time_out(api, cluster, leader):
+    api.call(leader, "POST", "/faults/time_out", status=409)
+    follower = cluster.followers()[0]
+    api.call(follower, "POST", "/faults/time_out")
+    term = follower.health()["term"]
+    await_(lambda: leader.health()["term"] >= term, "the old leader has stepped down")
+    return cluster.await_leader()
+
 def watch(api, cluster, queen, early):
     events = api.find("GET", "/watch")[0]["responses"]["200"]["content"]["text/event-stream"]["x-events"]
     names = set()
@@ -501,6 +509,7 @@ def test_every_answer_is_as_described(start_cluster):
     stream(api, follower, leader)
     joining(api, leader)
     faults(api, follower)
+    leader = time_out(api, cluster, leader)
     leader = members(api, cluster, leader)
     raft(api, cluster.followers()[0], leader)
     api.call(leader, "GET", "/snapshot")
