@@ -314,6 +314,24 @@ static const struct hive_command verbs[] = {
          "launcher stop d1\n    Stop one drone\nlauncher stop --cluster lab\n    End the cluster named lab\n",
      .completion = "target",
      .run = verb_run},
+    {.name = "time-out",
+     .summary = "Make queens start an election at once",
+     .synopsis = "QUEEN...",
+     .description =
+         "Each queen starts the next term, votes for itself, and requests votes. It skips the pre-vote, and "
+         "the others judge it only by term, vote and log, even while they have a leader. Unlike 'launcher "
+         "transfer', this needs no leader, and the queen can lose. The command does not wait for the result: "
+         "'launcher why' shows it.\n\nQUEEN is a name, follower or random. The word queens means all queens "
+         "that run and have a vote, except the leader. Several queens time out at the same moment. Queens "
+         "with --read-lease refuse, because leases rely on the timeouts.\n\nExit status 8: only some of the "
+         "queens were timed out.",
+     .options = verb_options,
+     .arguments_min = 1,
+     .arguments_max = -1,
+     .examples = "launcher time-out follower && launcher why\n    A follower takes the leadership\nlauncher "
+                 "slow && launcher time-out queens\n    Four followers split the votes\n",
+     .run = verb_run,
+     .completion = "target"},
     {.name = "top",
      .known_as = "dashboard watch",
      .summary = "Show the cluster in hivetop; if none is running, start one",

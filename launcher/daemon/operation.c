@@ -133,6 +133,7 @@ bool is_possible(enum control_verb verb, const struct plan *plan)
     case CONTROL_LINK:
         return plan->actual == RUN_RUNNING;
     case CONTROL_PAUSE:
+    case CONTROL_TIME_OUT:
         return plan->actual == RUN_RUNNING && !plan_is_ending(plan);
     case CONTROL_RESUME:
         return plan->actual == RUN_PAUSED && !plan_is_ending(plan);
@@ -144,6 +145,9 @@ bool is_possible(enum control_verb verb, const struct plan *plan)
 static bool can_choose(size_t i, void *context)
 {
     const struct operation *operation = context;
+    bool is_drone = operation->nodes->cluster_file->nodes[i].role == HIVE_ROLE_DRONE;
+    if (is_drone && operation->request->verb == CONTROL_TIME_OUT)
+        return false;
     return is_possible(operation->request->verb, &operation->nodes->items[i]->plan);
 }
 

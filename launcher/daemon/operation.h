@@ -58,6 +58,8 @@ struct operation {
     int64_t survey_due_ms;
     /* The removed node as JSON, or NULL. The operation owns the text. */
     char *removed_json;
+    /* For a time-out: the request to each node of `names`, or NULL. The operation owns the array. */
+    struct time_out *time_outs;
     /* A warning for the client, or NULL. */
     const char *note;
     char note_text[1024]; /* the storage for a note that is not a constant */
@@ -143,6 +145,15 @@ bool must_wait(const struct operation *operation);
 
 /* Postpones an operation for which must_wait is true, or rejects it if it has waited too long. */
 void await_turn(struct operation *operation, int64_t now_ms);
+
+/* ---- time_out_operation.c ---- */
+
+/* Sends the request to time out to all named queens at once, or rejects the operation. */
+void advance_time_out(struct operation *operation, int64_t now_ms);
+/* Answers the request once all its queens have answered, or the deadline has come. */
+void answer_time_out(struct operation *operation, int64_t now_ms);
+/* Frees the operation's `time_outs`, if it has any, and ignores the answers that are still to come. */
+void forget_time_outs(struct operation *operation);
 
 /* ---- link_operations.c ---- */
 

@@ -106,6 +106,7 @@ static const struct {
     [CONTROL_RESUME] = {advance_node, answer_node_operation, NODE_TIMEOUT_MS},
     [CONTROL_RESTART] = {advance_node, answer_node_operation, NODE_TIMEOUT_MS},
     [CONTROL_WIPE] = {advance_wipe, answer_member_operation, MEMBER_TIMEOUT_MS},
+    [CONTROL_TIME_OUT] = {advance_time_out, answer_time_out, LINK_TIMEOUT_MS},
     [CONTROL_ADD] = {advance_add, answer_member_operation, MEMBER_TIMEOUT_MS},
     [CONTROL_REMOVE] = {advance_remove, answer_member_operation, MEMBER_TIMEOUT_MS},
     [CONTROL_SHOW_LINKS] = {NULL, answer_link_operation, LINK_TIMEOUT_MS},
@@ -121,8 +122,8 @@ static const struct {
 static bool needs_status(const struct control_request *request)
 {
     return request->verb == CONTROL_REMOVE || request->verb == CONTROL_WIPE ||
-           target_needs_status(request->node) || target_needs_status(request->from) ||
-           target_needs_status(request->to);
+           request->verb == CONTROL_TIME_OUT || target_needs_status(request->node) ||
+           target_needs_status(request->from) || target_needs_status(request->to);
 }
 
 /* What it has begun before was undone, if it was an experiment. */
@@ -136,6 +137,8 @@ static unsigned needed_features(const struct control_request *request)
 {
     if (request->verb == CONTROL_SLOW)
         return SYSTEM_SLOW_MOTION;
+    if (request->verb == CONTROL_TIME_OUT)
+        return SYSTEM_TIME_OUT;
     if (request->verb == CONTROL_ADD && request->role == HIVE_ROLE_DRONE)
         return SYSTEM_TASKS;
     return request->verb == CONTROL_ADD || request->verb == CONTROL_REMOVE ? SYSTEM_MEMBERSHIP : 0;
@@ -151,7 +154,8 @@ static void advance(struct operation *operation, int64_t now_ms)
         return;
     operation->due_ms = INT64_MAX;
     bool has_begun = operation->phase != PHASE_NEW || operation->name_count; /* a retry has its node */
-    bool needs_faults = operation->request->verb == CONTROL_LINK || operation->request->verb == CONTROL_SLOW;
+    enum control_verb verb = operation->request->verb;
+    bool needs_faults = verb == CONTROL_LINK || verb == CONTROL_SLOW || verb == CONTROL_TIME_OUT;
     const char *obstacle = hive_system_lack(nodes->sys, needed_features(operation->request));
     if (obstacle) {
         answer_problem(operation, 409, "conflict", "this does not work with %s: %s", nodes->sys->title,
@@ -217,6 +221,7 @@ static void destroy(struct operation *operation)
     hive_call_finish(operation->removal);
     hive_session_forget(&operation->nodes->session, &operation->change);
     survey_finish(&operation->status);
+    forget_time_outs(operation);
     free(operation->names);
     free(operation->removed_json);
     free(operation->call);

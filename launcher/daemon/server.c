@@ -137,7 +137,7 @@ static void handle(struct hive_request *http, void *context)
     if (verb == CONTROL_VERBS) {
         hive_request_reply_problem(
             http, 404, "not-found",
-            "unknown action '%s' for nodes: use kill, pause, restart, resume, stop or wipe",
+            "unknown action '%s' for nodes: use kill, pause, restart, resume, stop, time-out or wipe",
             hive_request_segment(http, 1, NULL));
         return;
     }
@@ -160,7 +160,7 @@ static const struct hive_route routes[] = {
     {"POST", "/nodes", handle, HIVE_ACCESS_ANYONE, BODY_BYTES, "Add queens or drones"},
     {"DELETE", CONTROL_NODE_PATH, handle, HIVE_ACCESS_ANYONE, BODY_BYTES, "Remove a node permanently"},
     {"POST", CONTROL_NODE_PATH "/VERB", handle, HIVE_ACCESS_ANYONE, BODY_BYTES,
-     "Kill, pause, restart, resume, stop or wipe a node"},
+     "Kill, pause, restart, resume, stop, time out or wipe a node"},
     {"GET", "/links", handle, HIVE_ACCESS_ANYONE, 0, "The faults on links between nodes"},
     {"POST", "/links", handle, HIVE_ACCESS_ANYONE, BODY_BYTES, "Cut or delay links, or make them lossy"},
     {"DELETE", "/links", handle, HIVE_ACCESS_ANYONE, BODY_BYTES, "Remove the faults of one link, or of all"},

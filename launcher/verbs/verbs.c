@@ -163,6 +163,7 @@ static const struct action {
     {"split-vote", split_vote_run, NEEDS_RUNNING_CLUSTER},
     {"status", status_run, NEEDS_CLUSTER},
     {"stop", stop_run, NEEDS_RUNNING_CLUSTER},
+    {"time-out", time_out_run, NEEDS_RUNNING_CLUSTER},
     {"transfer", transfer_run, NEEDS_RUNNING_CLUSTER},
     {"why", why_run, NEEDS_RUNNING_CLUSTER},
     {"wipe", node_run, NEEDS_RUNNING_CLUSTER},
@@ -446,6 +447,43 @@ int add_run(struct verb *verb)
     if (status == HIVE_EXIT_OK && control_check_links(&verb->cluster_file, NULL))
         fputs("launcher: the faults in 'launcher links' do not apply to new nodes\n", stderr);
     return status;
+}
+
+/* ---- time-out ---- */
+
+static void print_timed_out(const struct hive_buffer *answer)
+{
+    cJSON *json = hive_json_parse_object(answer->data, answer->size, NULL);
+    const cJSON *queen;
+    cJSON_ArrayForEach(queen, cJSON_GetObjectItemCaseSensitive(json, "nodes")) {
+        const char *name = "";
+        hive_json_string(queen, "name", &name, NULL);
+        printf("%s was timed out, and is a candidate in term %.0f\n", name,
+               cJSON_GetNumberValue(cJSON_GetObjectItemCaseSensitive(queen, "term")));
+    }
+    cJSON_Delete(json);
+}
+
+/* All queens go into one request, so that they time out at the same moment. */
+int time_out_run(struct verb *verb)
+{
+    struct control_request request = {.verb = CONTROL_TIME_OUT};
+    size_t used = 0;
+    for (size_t i = 0; i < verb->words.count && used < TARGET_BYTES; i++)
+        used += (size_t)snprintf(request.node + used, TARGET_BYTES - used, "%s%s", i ? "," : "",
+                                 verb->words.items[i]);
+    if (used == 0 || used >= TARGET_BYTES) {
+        struct hive_error error;
+        hive_error_set(&error, -EINVAL, "the names of the queens must have 1 to %d bytes in all",
+                       TARGET_BYTES - 1);
+        return hive_options_usage_error(verb->command, &error);
+    }
+    struct hive_buffer answer = {0};
+    enum hive_exit status = send_request(verb, &request, &answer);
+    if (status == HIVE_EXIT_OK)
+        print_timed_out(&answer);
+    hive_buffer_finish(&answer);
+    return (int)status;
 }
 
 /* ---- stop ---- */

@@ -34,6 +34,8 @@ extern const struct hive_option verb_options[], force_options[], link_options[],
 /* kill, pause, remove, restart, resume and wipe. */
 int node_run(struct verb *verb);
 
+int time_out_run(struct verb *verb);
+
 /* Of one node, or the whole cluster. */
 int stop_run(struct verb *verb);
 

@@ -72,6 +72,7 @@ const struct control_route control_routes[CONTROL_VERBS] = {
     [CONTROL_RESUME] = {"POST", CONTROL_NODE_PATH "/resume", control_process_fields},
     [CONTROL_RESTART] = {"POST", CONTROL_NODE_PATH "/restart", control_process_fields},
     [CONTROL_WIPE] = {"POST", CONTROL_NODE_PATH "/wipe", control_process_fields},
+    [CONTROL_TIME_OUT] = {"POST", CONTROL_NODE_PATH "/time-out", control_process_fields},
     [CONTROL_ADD] = {"POST", "/nodes", add_fields},
     [CONTROL_REMOVE] = {"DELETE", CONTROL_NODE_PATH, NULL},
     [CONTROL_SHOW_LINKS] = {"GET", "/links", NULL},
@@ -219,6 +220,8 @@ enum hive_exit control_outcome(const struct hive_http_response *response, struct
         hive_problem_read(response, &problem);
         hive_error_set(error, -EIO, "%s%s",
                        response->status ? "" : "the launcher does not answer: ", problem.detail);
+        if (strcmp(problem.type, CONTROL_INCOMPLETE) == 0)
+            return HIVE_EXIT_INCOMPLETE;
     }
     return status;
 }

@@ -40,6 +40,7 @@ enum control_verb {
     CONTROL_RESUME,
     CONTROL_RESTART,
     CONTROL_WIPE,
+    CONTROL_TIME_OUT,
     CONTROL_ADD,
     CONTROL_REMOVE,
     CONTROL_SHOW_LINKS,
@@ -55,8 +56,8 @@ enum control_verb {
 
 struct control_request {
     enum control_verb verb;
-    /* For KILL to WIPE and REMOVE: a node's name, or a word such as leader. KILL and PAUSE also take several
-     * nodes, as in "q1,q2" or "queens", and signal all of them before they wait for any. */
+    /* For KILL to TIME_OUT and REMOVE: a node's name, or a word such as leader. KILL, PAUSE and TIME_OUT also
+     * take several nodes, as in "q1,q2" or "queens", and act on all of them before they wait for any. */
     char node[TARGET_BYTES];
     /* For BEGIN and UNDO: the client. Otherwise, the request is only for this process of the node. Zeroed:
      * for any. */
@@ -117,6 +118,9 @@ void control_become_sender(void);
 
 /* Returns how much longer the removal of a queen can take with this factor of slow motion. */
 int64_t control_removal_delay_ms(int slow);
+
+/* The type of the problem for a request that was carried out for only some of its nodes. */
+#define CONTROL_INCOMPLETE "incomplete"
 
 #define CONTROL_NODE_PATH "/nodes/NAME"
 

@@ -26,7 +26,7 @@ static const struct overview_row launcher_groups[] = {
     {"Watching", "top status logs events why attach"},
     {"Nodes", "kill pause resume restart wipe add remove transfer"},
     {"Network", "cut partition delay lose heal links"},
-    {"Learning", "lesson slow split-vote load client"},
+    {"Learning", "lesson slow time-out split-vote load client"},
     {"Testing", "chaos check run"},
     {0},
 };

@@ -32,6 +32,7 @@ enum system_feature {
     SYSTEM_TUNING = 1 << 15,     /* `command` takes timeouts, a log level and further arguments */
     SYSTEM_QUOTA = 1 << 16,      /* members have a database of limited size */
     SYSTEM_LAST_INDEX = 1 << 17, /* followers can report the last index of their logs */
+    SYSTEM_TIME_OUT = 1 << 18,   /* a member can be made to start an election at once */
 };
 
 /* How the launcher finds the program of a member. */

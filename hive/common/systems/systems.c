@@ -19,6 +19,7 @@ const char *hive_system_lack(const struct hive_system *sys, unsigned features)
     } lacks[] = {
         {SYSTEM_TASKS, "it has no drones"},
         {SYSTEM_SLOW_MOTION, "its timers cannot be changed while it runs"},
+        {SYSTEM_TIME_OUT, "it has no request that times a member out"},
         {SYSTEM_EVENTS, "it does not report its votes; see 'launcher logs' and hivetop"},
         {SYSTEM_HOSTS, "the launcher runs it only on this machine"},
         {SYSTEM_BACKUPS, "the launcher restores only Hive's backups"},

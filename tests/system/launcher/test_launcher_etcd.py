@@ -119,7 +119,7 @@ def test_verbs_use_its_words_or_say_why_they_cannot_work(state):
     assert "became leader" in state.order("logs", "--since", "30m")
     terminal = state.run("-qc", f"{LAUNCHER} logs e1", "/dev/null", program="script").stdout
     assert re.search(r" info \w+ became leader", terminal)
-    for words in ("slow", "split-vote", "why", "add drone"):
+    for words in ("slow", "split-vote", "time-out follower", "why", "add drone"):
         assert "does not work with etcd: " in state.order(*words.split(), status=6)
     assert "lessons need Hive" in state.run("lesson", "leader-crash", "--auto", "--cluster", "hive-a").stderr
     assert "does not run Hive" in state.run("get", "a", program=HIVE).stderr

@@ -21,7 +21,7 @@ const struct hive_system system_hive = {
     .features = SYSTEM_TASKS | SYSTEM_EVENTS | SYSTEM_LOG_VIEW | SYSTEM_LOG_HASHES | SYSTEM_ALL_INDEXES |
                 SYSTEM_EXACT_ROLES | SYSTEM_MOTION | SYSTEM_SLOW_MOTION | SYSTEM_KEYS | SYSTEM_MEMBERSHIP |
                 SYSTEM_DURABILITY | SYSTEM_TOKEN | SYSTEM_HOSTS | SYSTEM_BACKUPS | SYSTEM_TUNING |
-                SYSTEM_LAST_INDEX,
+                SYSTEM_LAST_INDEX | SYSTEM_TIME_OUT,
     .unit = "hive-queen",
     .members_command = "hive members",
     .recognize = recognize,
