@@ -142,7 +142,7 @@ static void show_event(struct model *model, const struct hive_event *event, bool
         level = is_old ? EVENT_INFO : EVENT_BAD;
         kind = is_old ? EVENT_OTHER : EVENT_LOST;
     }
-    if (has_caught_up_after_start(&model->story, event))
+    if (has_caught_up_after_start(&model->story, event) || story_is_time_out(event))
         kind = EVENT_OTHER;
     if (event->kind == HIVE_EVENT_RUN && !is_missed) {
         level = EVENT_INFO;

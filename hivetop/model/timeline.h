@@ -32,8 +32,8 @@ struct span {
     int64_t from_ms;
     uint64_t term;
     enum timeline_state state;
-    /* Of a leader: it was elected because its predecessor has requested that. */
-    bool is_handed_over;
+    /* Of a leader: it was elected because its predecessor or the user has requested that. */
+    bool is_requested;
 };
 
 struct spans {
@@ -116,7 +116,7 @@ int64_t timeline_first_win(const struct timeline *timeline, int64_t from_ms);
 bool timeline_has_win(const struct timeline *timeline, int64_t from_ms, int64_t before_ms);
 
 /* The elections from `from_ms` to `until_ms` that were won by queens that have answered ever since: not those
- * of leaders that were then killed, paused or restarted, and no transfers of the leadership. */
+ * of leaders that were then killed, paused or restarted, and no transfers or time-outs by the user. */
 int timeline_count_wins(const struct timeline *timeline, int64_t from_ms, int64_t until_ms);
 
 /* The start of the nearest election before or after that time; 0: none is known. All rounds up to a win are

@@ -9,6 +9,7 @@
 #include "story/story.h"
 
 #define SETTLED_US 1000000
+#define AT_ONCE_US 100000 /* time-outs within this time are drawn as one action of the user */
 #define SKEW_US    100000 /* how much earlier than its pre-vote another host may date an answer */
 
 struct search {
@@ -20,6 +21,8 @@ struct search {
     const struct hive_event *begin, *end;
     /* The event in which the previous leader was elected, or NULL. */
     const struct hive_event *predecessor;
+    /* The event in which that leader has stepped down, or NULL. */
+    const struct hive_event *step_down;
 };
 
 void election_finish(struct election *election)
@@ -78,6 +81,21 @@ static const struct hive_event *loss_of_predecessor(const struct search *search,
             break;
     }
     return loss;
+}
+
+/* Returns the event in which the previous leader has stepped down, or NULL if there is none. */
+static const struct hive_event *end_of_leadership(const struct search *search)
+{
+    const struct hive_event *elected = search->predecessor;
+    for (const struct hive_event *event = elected; elected && event < story_end(search->story); event++) {
+        if (strcmp(event->node, elected->node) != 0)
+            continue;
+        if (event->kind == HIVE_EVENT_STARTED)
+            return NULL;
+        if (event->kind == HIVE_EVENT_FOLLOWER)
+            return event;
+    }
+    return NULL;
 }
 
 /* Returns the event in which the outcome's queen has last asked for votes in the election's term. If the
@@ -171,6 +189,19 @@ static int lane_of_old_leader(const struct search *search, const struct hive_eve
     return lane_of(search->election, event->peer);
 }
 
+/* Adds the step in which the user times out the queen in `lane`, or adds the queen to such a step. */
+static void add_time_out(struct election *election, const struct hive_event *event, int lane)
+{
+    for (struct election_step *step = election->steps; step < election->steps + election->count; step++) {
+        if (step->kind == ELECTION_TIME_OUT && step->term == event->term &&
+            event->time_us - step->time_us < AT_ONCE_US) {
+            step->actors |= LANES_BIT(lane);
+            return;
+        }
+    }
+    add_step(election, ELECTION_TIME_OUT, event, lane, LANES_BIT(lane));
+}
+
 static void add_request(const struct search *search, const struct hive_event *event)
 {
     struct election *election = search->election;
@@ -186,8 +217,17 @@ static void add_request(const struct search *search, const struct hive_event *ev
         lanes_set actors = old_leader == LANES_NONE ? 0 : LANES_BIT(old_leader);
         add_step(election, ELECTION_HANDOVER, event, lane, actors)->reached = actors ? LANES_BIT(lane) : 0;
     }
+    if (story_is_time_out(event))
+        add_time_out(election, event, lane);
     struct members members = members_find(&search->members, event, &election->lanes);
     add_step(election, kind, event, lane, LANES_BIT(lane))->members = members;
+}
+
+/* Returns true if the old leader steps down in `event` because of a term that a time-out by the user has
+ * begun. In other elections, the old leader is gone or has handed over, so its end needs no step. */
+static bool is_deposed_by_time_out(const struct search *search, const struct hive_event *event)
+{
+    return event == search->step_down && story_time_out_in(search->story, event->term);
 }
 
 static void add_own_step(const struct search *search, const struct hive_event *event)
@@ -204,6 +244,8 @@ static void add_own_step(const struct search *search, const struct hive_event *e
         add_request(search, event);
     else if (event->kind == HIVE_EVENT_NOBODY_WON && !(election->is_won && event->term == election->term))
         add_step(election, ELECTION_NOBODY_WON, event, LANES_NONE, 0);
+    else if (is_deposed_by_time_out(search, event))
+        add_step(election, ELECTION_STEP_DOWN, event, LANES_NONE, scene_victims(&election->lanes, event));
 }
 
 static enum election_step_kind kind_of_answer(const struct election *election, const struct hive_event *event,
@@ -212,6 +254,9 @@ static enum election_step_kind kind_of_answer(const struct election *election, c
     if (event->kind != HIVE_EVENT_REFUSED)
         return event->kind == HIVE_EVENT_WOULD_VOTE ? ELECTION_WOULD_VOTE : ELECTION_VOTE;
     const struct election_step *candidacy = find_step(election, ELECTION_CANDIDATE, event->term, candidate);
+    /* After a time-out, voters ignore their leader, so this refusal is a late one of an earlier pre-vote. */
+    if (candidacy && story_is_time_out(candidacy->event) && hive_reason_of(event) == HIVE_REASON_HAS_LEADER)
+        return ELECTION_WOULD_REFUSE;
     bool is_real = hive_reason_of(event) == HIVE_REASON_ALREADY_VOTED ||
                    (candidacy && candidacy->time_us <= event->time_us);
     return is_real ? ELECTION_REFUSAL : ELECTION_WOULD_REFUSE;
@@ -365,6 +410,7 @@ static void set_scenes(const struct search *search)
         scene_apply(&election->lanes, event, &scene);
     }
     election->old_leader = scene.leaders;
+    const struct hive_event *step_down = search->step_down;
     for (int i = election->count; i-- > 0;) { /* a queen whose first step is its start is down until then */
         const struct election_step *step = &election->steps[i];
         if (step->kind == ELECTION_FAULT && step->event->kind == HIVE_EVENT_RUN)
@@ -374,6 +420,10 @@ static void set_scenes(const struct search *search)
     }
     for (int i = 0; i < election->count; i++) {
         struct election_step *step = &election->steps[i];
+        if (step_down && step_down->time_us < step->time_us && step->kind != ELECTION_HANDOVER) {
+            scene.leaders &= ~scene_lane(&election->lanes, step_down->node);
+            step_down = NULL; /* the same queen can win again */
+        }
         if (step->kind == ELECTION_LEADER) /* queens out of reach have followed the winner only later */
             step->reached &= ~scene_out_of_reach(&scene, step->candidate);
         if (step->kind == ELECTION_FAULT)
@@ -521,6 +571,8 @@ static bool begins_with_loss(const struct search *search)
     const struct election_step *first = election->steps;
     if (election->term_before && !election->knows_earlier_rounds)
         return false;
+    if (first->kind == ELECTION_TIME_OUT) /* a queen that is cut off disturbs the leader only later */
+        return election->old_leader && first->term == election->term;
     if (first->kind == ELECTION_HANDOVER && first->actors) {
         /* The stop of a former member may be missing, if only its address is known. */
         const char *old_leader = election->lanes.names[lanes_first(first->actors)];
@@ -564,6 +616,7 @@ void election_find(struct election *election, const struct hive_story *story,
     /* Without a single vote, nothing shows that the present queens were the voters. */
     search.members.has_changed |= hive_reason_of(outcome) == HIVE_REASON_ELECTED_EARLIER;
     find_predecessor(&search);
+    search.step_down = end_of_leadership(&search);
     /* The steps show who takes part, but they refer to lanes, and faults are steps only for queens with a
      * lane. So the search is repeated until it finds no new queen. */
     for (int lanes = -1; lanes < election->lanes.count;) {

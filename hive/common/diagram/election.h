@@ -9,7 +9,8 @@
 enum election_step_kind {
     ELECTION_FAULT, /* a fault or its end; `event` says which */
     ELECTION_STEP_DOWN,
-    ELECTION_TRIGGER, /* why the first queen asks for votes */
+    ELECTION_TIME_OUT, /* the user times queens out */
+    ELECTION_TRIGGER,  /* why the first queen asks for votes */
     ELECTION_HANDOVER,
     ELECTION_PRE_VOTE,
     ELECTION_WOULD_VOTE,
@@ -66,7 +67,8 @@ struct election {
     /* The old leader, if a queen has reported its removal from the cluster. */
     lanes_set removed_leader;
     bool is_won, has_failed;
-    /* The first step is the loss of the old leader or its handover, and the winner has reported its win. */
+    /* The first step is the loss of the old leader, its handover or the winning time-out, and the winner has
+     * reported its win. */
     bool has_duration;
     /* The number of terms with a candidate, and whether all earlier ones are known to have had no winner. */
     int rounds;

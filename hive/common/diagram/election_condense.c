@@ -116,7 +116,7 @@ static bool is_answer_in_failed_round(const struct election *election, const str
 static bool is_trigger(const struct election *election, const struct election_step *step)
 {
     (void)election;
-    return step->kind == ELECTION_TRIGGER;
+    return step->kind == ELECTION_TRIGGER || step->kind == ELECTION_TIME_OUT;
 }
 
 /* ---- steps that can share a row with their like ---- */

@@ -9,6 +9,7 @@
 /* clang-format off */
 static const struct scene_wording step_wordings[] = {
     [ELECTION_STEP_DOWN]    = {LANES_SIGN_DOT, LANES_BAD, "{queen} has no majority and steps down", "{queen} steps down"},
+    [ELECTION_TIME_OUT]     = {LANES_SIGN_DOT, LANES_ASKING, "{queen} [is|are] timed out by the user", "{queen} timed out by user"},
     [ELECTION_TRIGGER]      = {LANES_SIGN_DOT, LANES_ASKING, "{queen}'s timeout runs out: no heartbeat", "{queen} times out"},
     [ELECTION_HANDOVER]     = {LANES_SIGN_LEADER, LANES_LEADING,
                                "{queen} hands the leadership to {candidate}", "{queen} hands over to {candidate}"},
@@ -32,6 +33,8 @@ static const struct scene_wording step_wordings[] = {
 
 static const struct scene_wording connection_closed =
     {LANES_SIGN_DOT, LANES_ASKING, "{queen} sees the leader's connection close", "connection closes"};
+static const struct scene_wording deposed =
+    {LANES_SIGN_DOT, LANES_BAD, "{queen} sees term {term} and steps down", "{queen} steps down"};
 static const struct scene_wording handover_of_removed =
     {LANES_SIGN_LEADER, LANES_LEADING, "{queen} was removed, and hands over to {candidate}", "{queen} removed, hands over"};
 static const struct scene_wording stop_of_removed =
@@ -106,6 +109,8 @@ static const struct scene_wording *wording_of(const struct election *election,
         return &handover_of_removed;
     if (step->kind == ELECTION_TRIGGER && hive_reason_of(step->event) == HIVE_REASON_LEADER_ENDED)
         return &connection_closed;
+    if (step->kind == ELECTION_STEP_DOWN && hive_reason_of(step->event) != HIVE_REASON_MAJORITY_LOST)
+        return &deposed;
     if (is_stop_of_removed(election, step))
         return &stop_of_removed;
     if (step->kind == ELECTION_FAULT)

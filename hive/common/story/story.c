@@ -120,6 +120,28 @@ static bool got_enough_votes(const struct hive_story *story, const struct hive_e
     return votes > candidate->voters / 2;
 }
 
+/* Returns true if the queen of `event` runs, votes or judges a log in the election that `time_out` has begun. */
+static bool takes_part(const struct hive_event *event, const struct hive_event *time_out)
+{
+    bool judges_log = event->kind == HIVE_EVENT_REFUSED && hive_reason_of(event) == HIVE_REASON_OLDER_LOG;
+    return event->term == time_out->term &&
+           (event->kind == HIVE_EVENT_CANDIDATE || event->kind == HIVE_EVENT_VOTED || judges_log);
+}
+
+/* Returns true if a majority has taken part in the election that `time_out` has begun. No pre-vote precedes
+ * such an election, so a queen that is cut off can begin it, while the others elect a leader of the same term. */
+static bool has_reached_majority(const struct hive_story *story, const struct hive_event *time_out)
+{
+    int queens = 0;
+    for (const struct hive_event *event = time_out; event < story_end(story); event++) {
+        bool is_new = takes_part(event, time_out);
+        for (const struct hive_event *earlier = time_out; is_new && earlier < event; earlier++)
+            is_new = !takes_part(earlier, time_out) || strcmp(earlier->node, event->node) != 0;
+        queens += is_new;
+    }
+    return queens > time_out->voters / 2;
+}
+
 /* Adds the event "nobody won" for a term and returns it, if all known candidates of the term have given up
  * and none can have won. Returns NULL otherwise. */
 static const struct hive_event *settle_term(struct hive_story *story, uint64_t term)
@@ -145,7 +167,8 @@ static const struct hive_event *settle_term(struct hive_story *story, uint64_t t
         last = last && last > end ? last : end;
         candidates++;
     }
-    if (!last)
+    const struct hive_event *time_out = story_time_out_in(story, term);
+    if (!last || (time_out && !has_reached_majority(story, time_out)))
         return NULL;
     /* The new event must precede its effects, and a queen may start the next pre-vote before the last
      * candidate gives up. */
@@ -218,7 +241,8 @@ bool hive_story_is_open(const struct hive_story *story, int64_t since_us)
                        event->kind == HIVE_EVENT_CUT;
         if (event->time_us < since_us)
             continue;
-        if ((event->kind == HIVE_EVENT_PRE_VOTE && leader && event->term > leader->term) ||
+        bool is_attempt = event->kind == HIVE_EVENT_PRE_VOTE || story_is_time_out(event);
+        if ((is_attempt && leader && event->term > leader->term) ||
             (is_loss && leader && strcmp(event->node, leader->node) == 0))
             return true;
     }

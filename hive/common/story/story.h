@@ -21,6 +21,16 @@ bool story_has_name(const char *names, const char *name);
  * removed. */
 bool story_follows_removal(const struct hive_event *event);
 
+/* Returns true if `event` is the candidacy of a queen that the user has timed out. */
+bool story_is_time_out(const struct hive_event *event);
+
+/* Returns the first such candidacy in `term`, or NULL. */
+const struct hive_event *story_time_out_in(const struct hive_story *story, uint64_t term);
+
+/* Returns true if the queen of the pre-vote `event` has left the term of its last leader because the user has
+ * timed a queen out. It has then lost that leader to the newer term, and not for lack of heartbeats. */
+bool story_follows_time_out(const struct hive_story *story, const struct hive_event *event);
+
 /* Writes why nothing came of a pre-vote, as hive_story_conclude does. The text stays empty for a pre-vote
  * after `settled_us`, whose answers may still be on their way. */
 void story_conclude(const struct hive_story *story, const struct hive_event *event, int64_t settled_us,

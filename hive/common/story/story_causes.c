@@ -124,6 +124,28 @@ bool story_follows_removal(const struct hive_event *event)
            EVENT_LEADER_IS_REMOVED(event);
 }
 
+bool story_is_time_out(const struct hive_event *event)
+{
+    return event->kind == HIVE_EVENT_CANDIDATE && hive_reason_of(event) == HIVE_REASON_TIMED_OUT_BY_USER;
+}
+
+const struct hive_event *story_time_out_in(const struct hive_story *story, uint64_t term)
+{
+    for (const struct hive_event *event = story->items; event < story_end(story); event++)
+        if (event->term == term && story_is_time_out(event))
+            return event;
+    return NULL;
+}
+
+bool story_follows_time_out(const struct hive_story *story, const struct hive_event *event)
+{
+    if (event->kind != HIVE_EVENT_PRE_VOTE)
+        return false;
+    uint64_t own_term = event->term - 1;
+    return story_time_out_in(story, own_term) &&
+           !story_last_before(story, event, HIVE_EVENT_FOLLOWS, event->node, own_term);
+}
+
 /* Returns true if the event results from the loss of a leader or a majority, so a fault may be its cause. */
 static bool needs_loss(const struct hive_event *event)
 {
@@ -166,6 +188,8 @@ static void mark_recoveries(const struct hive_story *story, const struct hive_ev
  * `effect`. */
 static void mark_causes(const struct hive_story *story, const struct hive_event *effect, bool *marks)
 {
+    if (story_is_time_out(effect))
+        return; /* the user is the only cause, even if the queen was in a pre-vote */
     for (size_t i = 0; i < sizeof rules / sizeof *rules; i++) {
         if (rules[i].effect != effect->kind || has_lost_majority(effect)) /* not because it was elected */
             continue;
@@ -184,6 +208,8 @@ static void mark_causes(const struct hive_story *story, const struct hive_event 
     const struct hive_event *loss = needs_loss(effect) ? loss_of_leader(story, effect) : NULL;
     if (effect->kind == HIVE_EVENT_PRE_VOTE && !effect->peer[0])
         loss = begin_of_search(story, effect);
+    if (story_follows_time_out(story, effect))
+        loss = story_time_out_in(story, effect->term - 1);
     if (loss)
         marks[loss - story->items] = true;
     if (effect->kind == HIVE_EVENT_CANDIDATE)
@@ -254,7 +280,7 @@ const struct hive_event *hive_story_election(const struct hive_story *story, uin
             continue;
         if (event->kind == HIVE_EVENT_LEADER || event->kind == HIVE_EVENT_NOBODY_WON)
             return attempt && attempt->term > event->term ? attempt : event;
-        if (event->kind == HIVE_EVENT_PRE_VOTE && !attempt)
+        if ((event->kind == HIVE_EVENT_PRE_VOTE || story_is_time_out(event)) && !attempt)
             attempt = event;
     }
     return attempt;

@@ -31,11 +31,12 @@ static void describe_votes(const struct hive_story *story, const struct hive_eve
         snprintf(text, bytes, "%s has %d votes", event->node, count_votes(story, event));
 }
 
-static void describe_pre_vote(const struct hive_event *event, char *text, size_t bytes)
+static void describe_pre_vote(const struct hive_story *story, const struct hive_event *event, char *text,
+                              size_t bytes)
 {
     bool has_ended = hive_reason_of(event) == HIVE_REASON_LEADER_ENDED;
     char why[HIVE_EVENT_NODES_BYTES + 64];
-    if (event->peer[0])
+    if (event->peer[0] && !story_follows_time_out(story, event))
         snprintf(why, sizeof why,
                  has_ended ? "the process of its leader %s has ended" : "no heartbeat from its leader %s",
                  event->peer);
@@ -110,9 +111,14 @@ void hive_story_describe(const struct hive_story *story, const struct hive_event
         snprintf(text, bytes, "%s starts as a follower in term %llu", node, term);
         break;
     case HIVE_EVENT_PRE_VOTE:
-        describe_pre_vote(event, text, bytes);
+        describe_pre_vote(story, event, text, bytes);
         break;
     case HIVE_EVENT_CANDIDATE:
+        if (story_is_time_out(event)) {
+            snprintf(text, bytes, "%s was timed out by the user, and is a candidate in term %llu", node,
+                     term);
+            break;
+        }
         snprintf(text, bytes, "%s is a candidate in term %llu, and votes for itself%s%s%s", node, term,
                  is_handed_over   ? ": the leadership is handed over by "
                  : event->peer[0] ? ": no heartbeat from its leader "
