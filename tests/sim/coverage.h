@@ -27,6 +27,10 @@
     X(LEADERS_REMOVED, "leaders removed", 5)                                                                 \
     X(TRANSFERS, "leadership transfers", 100)                                                                \
     X(TRANSFERS_FAILED, "leadership transfers failed", 5)                                                    \
+    X(TIME_OUTS, "queens timed out by the user", 200)                                                        \
+    X(TIME_OUTS_IN_TRANSFERS, "… during a leadership transfer", 5)                                           \
+    X(TIME_OUTS_IN_CHANGES, "… during a membership change", 5)                                               \
+    X(TIME_OUTS_IN_SNAPSHOTS, "… while a snapshot is taken or sent", 5)                                      \
     X(CRASHES, "crashes", 3000)                                                                              \
     X(POWER_LOSSES, "… with a power loss", 1000)                                                             \
     X(CRASHES_IN_DISK, "… during a disk operation", 200)                                                     \

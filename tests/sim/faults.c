@@ -33,6 +33,7 @@
     X(promote, 3, 0)                                                                                         \
     X(transfer, 5, 0)                                                                                        \
     X(snapshot, 4, 0)                                                                                        \
+    X(time_out, 6, 0)                                                                                        \
     X(leader_gone, 2, 0)
 
 struct fault;
@@ -464,6 +465,59 @@ static void begin_leader_gone(struct world *world, struct fault *fault)
     loop_enter(node);
     node->peers->config.owner->leader_ended(node->peers->config.context, leader);
     loop_continue(node);
+}
+
+/* Counts a time-out, and what the cluster is doing meanwhile. */
+static void count_time_out(struct world *world, const struct node *node)
+{
+    const struct node *leader = world_leader(world);
+    const struct raft *raft = leader ? replica_raft(leader->replica) : NULL;
+    struct raft_peer_status peers[HIVE_QUEENS];
+    bool has_snapshot = node->backups > 0;
+    for (size_t i = raft ? raft_peers(raft, peers, HIVE_QUEENS) : 0; i-- > 0;)
+        has_snapshot |= peers[i].state == RAFT_PROGRESS_SNAPSHOT;
+    uint64_t *counts = world->coverage.counts;
+    counts[COVER_TIME_OUTS]++;
+    counts[COVER_TIME_OUTS_IN_TRANSFERS] += raft && raft_is_transferring(raft);
+    counts[COVER_TIME_OUTS_IN_CHANGES] += raft && raft_configuration(raft)->index > raft_commit_index(raft);
+    counts[COVER_TIME_OUTS_IN_SNAPSHOTS] += has_snapshot;
+}
+
+static void time_out(struct world *world, unsigned number, uint64_t unused, void *argument)
+{
+    (void)unused;
+    (void)argument;
+    struct node *node = &world->nodes[number];
+    if (world->is_healed || !is_up(node) || !may_fail(node))
+        return;
+    raft_term before = raft_current_term(replica_raft(node->replica)), term;
+    loop_enter(node);
+    bool is_done = queen_time_out(node->queen, &term) == RAFT_OK;
+    trace_event(world, node, "time-out by the user: %s", is_done ? "done" : "refused");
+    if (is_done && (world->config.raft.read_lease || term != before + 1))
+        world_fail(world, "%s was timed out in spite of leases, or not into the next term", node->address);
+    if (is_done)
+        count_time_out(world, node);
+    loop_continue(node);
+}
+
+/* The user times out one queen, or several at the same moment. A transfer, a change of members or a snapshot
+ * is over too soon to be met by chance, so one of them often begins just before. */
+static void begin_time_out(struct world *world, struct fault *fault)
+{
+    static fault_begin *const preludes[] = {begin_transfer, begin_remove, begin_add,
+                                            begin_snapshot, NULL,         NULL};
+    fault_begin *prelude = preludes[fault->draw[2] % (sizeof preludes / sizeof *preludes)];
+    if (prelude)
+        prelude(world, fault);
+    const struct node *chosen = choose_node(world, fault, is_up);
+    uint64_t others = fault->draw[1] & 2 ? fault->draw[1] >> 8 : 0;
+    int64_t delay_us = (int64_t)((fault->draw[2] >> 8) % (uint64_t)(3 * world->delay_max_us + 1));
+    for (unsigned i = 1; chosen && i <= SIM_NODES; i++) {
+        struct sim_event event = {.at_us = world->now_us + delay_us, .run = time_out, .node = i};
+        if (i == chosen->number || others >> i & 1)
+            sim_events_add(&world->events, &event);
+    }
 }
 
 /* ---- the schedule ---- */

@@ -64,6 +64,35 @@ static bool has_taken_over(int old, int queen, raft_term term)
     return false;
 }
 
+static bool was_timed_out(int queen, raft_term term)
+{
+    for (size_t i = 0; i < truth.queens[queen].time_out_count; i++)
+        if (truth.queens[queen].time_outs[i] == term)
+            return true;
+    return false;
+}
+
+static bool are_timed_out_by_user(const struct claim *claim)
+{
+    EACH_QUEEN(queen, claim->names[0]) {
+        if (!was_timed_out(queen, claim->term))
+            return false;
+    }
+    return true;
+}
+
+static bool is_not_timed_out_by_user(const struct claim *claim)
+{
+    return !was_timed_out(claim_queen(claim->names[0]), claim->term);
+}
+
+static bool is_deposed(const struct claim *claim)
+{
+    const struct truth_state *state = truth_at(claim_queen(claim->names[0]), claim->time_us);
+    return state->role != RAFT_LEADER && state->term >= claim->numbers[0] &&
+           truth_at(claim_queen(claim->names[0]), claim->time_us - 1)->role == RAFT_LEADER;
+}
+
 static bool has_timed_out(const struct claim *claim)
 {
     int queen = claim_queen(claim->names[0]);
@@ -222,6 +251,8 @@ static bool tries_in_vain(const struct claim *claim)
 
 static const struct claim_rule row_rules[] = {
     {"@'s timeout runs out: no heartbeat", has_timed_out},
+    {"@ (is|are) timed out by the user", are_timed_out_by_user},
+    {"@ sees term % and steps down", is_deposed},
     {"@ sees the leader's connection close", has_lost_connection},
     {"@ hands the leadership to @", has_handed_over},
     {"@ was removed, and hands over to @", has_handed_over_after_removal},
@@ -342,13 +373,16 @@ static void check_lanes(struct claim *claim, const struct election *election)
     claims_check_lanes(claim, election->members, others, is_reported);
 }
 
-/* A diagram that has all its steps shows as many votes as the winner needs, and the cause of a handover. */
+/* A diagram that has all its steps shows as many votes as the winner needs, a time-out by the user, and the
+ * cause of a handover. */
 static void check_completeness(struct claim *claim, const struct election *election)
 {
     int votes = 0, needed = 0;
-    bool has_handover = false, has_candidacy = false, has_removal = false;
+    bool has_handover = false, has_candidacy = false, has_removal = false, has_time_out = false;
     for (const struct election_step *step = election->steps; step < election->steps + election->count;
          step++) {
+        has_time_out |= step->kind == ELECTION_TIME_OUT && step->term == election->term &&
+                        step->actors & LANES_BIT(election->favourite);
         if (step->term != election->term || step->candidate != election->favourite)
             continue;
         const struct lanes_row *row = &election->lanes.rows[step - election->steps];
@@ -363,6 +397,8 @@ static void check_completeness(struct claim *claim, const struct election *elect
     claims_count("a win has the needed votes", votes >= needed, claim);
     int64_t won_us;
     int winner = truth_winner(election->term, &won_us), old = truth_winner(election->term - 1, &won_us);
+    if (has_candidacy && was_timed_out(winner, election->term))
+        claims_count("a time-out by the user is drawn", has_time_out, claim);
     if (!has_candidacy || !old || !has_taken_over(old, winner, election->term))
         return;
     claims_count("a handover is drawn", has_handover, claim);
@@ -370,6 +406,26 @@ static void check_completeness(struct claim *claim, const struct election *elect
     bool is_removed = !(truth_at(winner, won_us - 1)->members & TRUTH_BIT(old));
     if (is_removed && truth.release == TRUTH_CURRENT)
         claims_count("a removal is drawn as the cause", has_removal, claim);
+}
+
+/* A lane may be drawn as a leader's only while its queen leads, unless the queen could not report that it has
+ * stepped down. A row in which the leader hands over is drawn at the time of its successor's candidacy. */
+static void check_leaders(const struct claim *claim, const struct election_step *step)
+{
+    if (step->kind == ELECTION_HANDOVER || step->is_inferred)
+        return;
+    for (int lane = 0; lane < claim->diagram->count; lane++) {
+        if (claim->row->lines[lane] != LANES_LINE_LEADER)
+            continue;
+        EACH_QUEEN(queen, claim_queens_of(claim, LANES_BIT(lane))) {
+            const struct truth_state *state = truth_at(queen, claim->time_us - CLAIM_TURN_US);
+            bool leads = state->role == RAFT_LEADER || truth_at(queen, claim->time_us)->role == RAFT_LEADER;
+            while (!leads && state->is_up && state[-1].role != RAFT_LEADER)
+                state--;
+            bool is_known = claim->is_of_launcher && claim_is_reported(claim, queen, state->time_us);
+            claims_count("a leader's lane ends when it steps down", leads || !is_known, claim);
+        }
+    }
 }
 
 void claims_check_election(const struct election *election, bool is_of_launcher, bool is_whole)
@@ -408,6 +464,7 @@ void claims_check_election(const struct election *election, bool is_of_launcher,
         claim.time_us = election->steps[i].time_us;
         claim.term = election->steps[i].term;
         claims_check_row(row_rules, &claim, claim.time_us);
+        check_leaders(&claim, &election->steps[i]);
     }
 }
 
@@ -502,6 +559,8 @@ static const struct claim_rule story_rules[] = {
     {"@ follows @ in term %", follows_winner},
     {"@ has % of % needed votes", has_that_many_votes},
     {"@ is a candidate in term %, and votes for itself: the leadership is handed over by @*", is_taken_over},
+    {"@ was timed out by the user, and is a candidate in term %", are_timed_out_by_user},
+    {"@ is a candidate in term %*", is_not_timed_out_by_user},
     {"term %: (split vote, |)nobody won", has_no_winner},
     {"@ would get % of % needed votes: it does not become a candidate", lacks_support},
     {0},

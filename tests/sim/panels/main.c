@@ -1,7 +1,7 @@
 /* The simulator of panels. A user kills, pauses and separates one to nine simulated queens at random, and
  * writes in between, as with the keys of hivetop. In some runs, the user also adds, removes and wipes queens,
- * or turns slow motion on and off. After each poll, what hivetop shows is compared with what the queens
- * really did. */
+ * times them out, or turns slow motion on and off. After each poll, what hivetop shows is compared with what
+ * the queens really did. */
 #include <inttypes.h>
 #include <sys/param.h>
 
@@ -37,7 +37,7 @@ static struct user {
         bool is_redirected;
     } requests[TRUTH_WRITES];
     int64_t fault_us;
-    bool changes_members, uses_slow_motion;
+    bool changes_members, uses_slow_motion, times_out;
     /* The queen whose removal the user waits for, or 0, and the end of that wait. */
     int leaving;
     int64_t removal_end_us;
@@ -151,6 +151,25 @@ static void inject_fault(struct world *world, int queen)
     }
 }
 
+/* Times out one queen, or several at the same moment. */
+static void time_out(struct world *world)
+{
+    uint64_t queens = TRUTH_BIT(choose_among(truth.listed));
+    if (sim_random_chance(&user.random, 400))
+        queens |= sim_random_next(&user.random);
+    EACH_QUEEN(queen, queens & truth_running()) {
+        struct node *node = &world->nodes[queen];
+        struct truth_queen *record = &truth.queens[queen];
+        if (node->state != NODE_UP || record->time_out_count == TRUTH_TIME_OUTS)
+            continue;
+        loop_enter(node);
+        if (queen_time_out(node->queen, &record->time_outs[record->time_out_count]) == RAFT_OK)
+            record->time_out_count++;
+        loop_continue(node);
+    }
+    truth_record(world);
+}
+
 /* ---- members and speed ---- */
 
 static int64_t slowness(void)
@@ -215,6 +234,8 @@ static int64_t act(struct world *world)
             change_members(world);
         else if (user.uses_slow_motion && sim_random_chance(&user.random, cluster_file()->slow ? 100 : 300))
             toggle_slow_motion();
+        else if (user.times_out && sim_random_chance(&user.random, 300))
+            time_out(world);
         else if (choice < 7)
             inject_fault(world, choose_queen(world));
         else
@@ -251,6 +272,7 @@ static void run(uint64_t seed)
     user.changes_members = sim_random_chance(&user.random, 500);
     user.uses_slow_motion = sim_random_chance(&user.random, 300) && !world->config.raft.read_lease;
     truth_begin(world, releases[sim_random_below(&user.random, sizeof releases / sizeof *releases)]);
+    user.times_out = truth.release == TRUTH_CURRENT && sim_random_chance(&user.random, 700);
     cluster_begin(world);
     while (!world_leader(world) || world->now_us < FOUNDING_US)
         run_until(world, world->now_us + 100 * MS);

@@ -9,6 +9,7 @@
 
 #define TRUTH_QUEENS     9
 #define TRUTH_WRITES     64 /* their values begin at 1 */
+#define TRUTH_TIME_OUTS  64 /* of one queen */
 #define TRUTH_EPOCH_US   INT64_C(1790000000000000)
 #define TRUTH_POLL_US    500000 /* the longest time between two polls */
 #define TRUTH_NEVER      INT64_MAX
@@ -68,6 +69,9 @@ struct truth_queen {
     size_t count, capacity;
     struct truth_request *requests;
     size_t request_count, request_capacity;
+    /* The terms that it has begun because the user timed it out. */
+    raft_term time_outs[TRUTH_TIME_OUTS];
+    size_t time_out_count;
     /* When the dashboard last got its events. */
     int64_t polled_us;
 };
