@@ -15,7 +15,7 @@ const char *const action_names[] = {"none",      "kill",       "pause",        "
                                     "add-drone", "stop-task",  "restart-task", "partition",  "slow-down",
                                     "speed-up",  "scale",      "roll-back",    "drain",      "undrain",
                                     "put-key",   "delete-key", "load-off",     "load-light", "load-heavy",
-                                    "write",     "delay",      "lose",         NULL};
+                                    "write",     "delay",      "lose",         "time-out",   NULL};
 
 const struct action_words action_words[ACTION_COUNT] = {
     [ACTION_NONE] = {"", "", "", ""},
@@ -57,6 +57,8 @@ const struct action_words action_words[ACTION_COUNT] = {
                       "delayed"},
     [ACTION_LOSE] = {"Lose", "lost packets are sent again, as in TCP; X heals the links", "spoiling",
                      "made lossy"},
+    [ACTION_TIME_OUT] = {"Time out", "an election for the next term starts at once, without a pre-vote",
+                         "timing out", "timed out"},
 };
 
 bool action_is_on_key(const struct action *action)
@@ -123,6 +125,11 @@ void action_failure(const struct action *action, bool is_unknown, const char *re
 {
     char object[3 * HIVE_NAME_BYTES];
     action_object(action, object, sizeof object);
+    if (action->kind == ACTION_TIME_OUT && !is_unknown) {
+        /* The launcher's sentence names each queen, since some of them may have been timed out. */
+        snprintf(text, bytes, "%s", reason);
+        return;
+    }
     snprintf(text, bytes, "%s %s %s: %s", object, is_unknown ? "may or may not have been" : "was not",
              action_words[action->kind].done, reason);
 }
@@ -135,6 +142,7 @@ struct control_request action_control(const struct action *action)
         [ACTION_RESUME] = {.verb = CONTROL_RESUME},
         [ACTION_RESTART] = {.verb = CONTROL_RESTART},
         [ACTION_STOP] = {.verb = CONTROL_STOP},
+        [ACTION_TIME_OUT] = {.verb = CONTROL_TIME_OUT},
         [ACTION_CUT] = {.verb = CONTROL_LINK},
         [ACTION_PARTITION] = {.verb = CONTROL_LINK, .to = "others"},
         [ACTION_DELAY] = {.verb = CONTROL_LINK, .to = "others"},
@@ -152,7 +160,8 @@ struct control_request action_control(const struct action *action)
     assert(request.verb != CONTROL_SHOW); /* the kind has a row */
     request.process = action->process;
     request.change = action->change;
-    memcpy(action_is_on_process(action) ? request.node : request.from, action->node, sizeof action->node);
+    bool is_on_links = request.verb == CONTROL_LINK || request.verb == CONTROL_HEAL;
+    memcpy(is_on_links ? request.from : request.node, action->node, sizeof action->node);
     if (!*request.to)
         memcpy(request.to, action->other, sizeof action->other);
     return request;

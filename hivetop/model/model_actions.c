@@ -14,6 +14,8 @@ static void report_action(struct model *model, const struct action *action, int6
                         action->kind == ACTION_SPEED_UP;
     if (model->has_launcher_events && is_launchers)
         return; /* the launcher reports it, with the time of the signal */
+    if (action->kind == ACTION_TIME_OUT)
+        return; /* each queen reports it, with its new term */
     bool is_loss = action->kind == ACTION_KILL || action->kind == ACTION_STOP || action->kind == ACTION_PAUSE;
     enum event_kind kind = is_loss ? EVENT_LOST : action->kind == ACTION_RESUME ? EVENT_BACK : EVENT_OTHER;
     char object[3 * HIVE_NAME_BYTES], process[32] = "";

@@ -124,6 +124,43 @@ unsigned actions_ask_transfer(const struct press *press)
     return question_ask(press);
 }
 
+/* Returns why the node cannot be timed out, or NULL if only the launcher and the queen can tell. */
+static const char *find_time_out_obstacle(const struct node *node)
+{
+    if (node->role != HIVE_ROLE_QUEEN)
+        return "it is a drone; select a queen";
+    if (node->condition == CONDITION_PAUSED)
+        return "it is paused; P resumes it";
+    if (node_needs_start(node))
+        return "it is down; R starts it";
+    if (node->has_health && !node->health.can_fault)
+        return "it was started without --enable-faults";
+    if (node->condition == CONDITION_UP && node->health.raft_state == HIVE_RAFT_LEADER)
+        return "it is the leader; select a follower";
+    return NULL;
+}
+
+unsigned actions_ask_time_out(const struct press *press)
+{
+    const struct node *nodes[UI_MARKS];
+    size_t count = ui_targets(press->ui, press->model, nodes), possible = 0;
+    if (press->ui->rights.no_actions)
+        return press_reply(press, EVENT_WARNING, "%s", press->ui->rights.no_actions);
+    for (size_t i = 0; i < count; i++) {
+        const char *obstacle = find_time_out_obstacle(nodes[i]);
+        if (obstacle)
+            press_reply(press, EVENT_WARNING, "%s cannot be timed out: %s", nodes[i]->name, obstacle);
+        else
+            nodes[possible++] = nodes[i];
+    }
+    if (!aim(press, ACTION_TIME_OUT, nodes, possible))
+        return REACTION_NONE;
+    /* One request has all queens, so that they time out at the same moment. */
+    press->ui->request.action.is_on_several = false;
+    press->ui->request.action.process = (struct hive_process){0};
+    return question_ask(press);
+}
+
 unsigned actions_ask_drain(const struct press *press)
 {
     struct summary summary;

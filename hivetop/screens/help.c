@@ -27,7 +27,7 @@ static const char *const legend[] = {
 };
 
 /* The keys of the tutorial and the tour. With two lines of the legend, they fill the first page at 80x24. */
-static const char first_steps[] = "jEKRP|XWv[0rOS:q";
+static const char first_steps[] = "jEKRP|XVWv[0rOS:q";
 
 /* The lines of the help that were collected so far, and what decides which keys are listed. */
 struct listing {
@@ -92,6 +92,7 @@ static void add_sections(struct listing *listing, enum key_group first)
         add_section(listing, KEYS_OWN, *screen);
 }
 
+/* Adds the first steps. No empty line follows them, because the first page has no room for one. */
 static void add_first_steps(struct listing *listing)
 {
     add(listing, NULL, "First steps; if a key asks, y confirms", true);
@@ -100,7 +101,6 @@ static void add_first_steps(struct listing *listing)
         if (hive_system_has(listing->sys, key->needs))
             add(listing, key, key->help, false);
     }
-    add(listing, NULL, "", false);
 }
 
 static void add_legend(struct listing *listing)

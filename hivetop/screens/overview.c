@@ -208,6 +208,8 @@ static const struct key keys[] = {
     {{'P'},         "P",     "Pause",     "pause the node (SIGSTOP), or resume it", CHANGE, actions_ask_pause},
     {{'|'},         "|",     "Partition", "cut the node, or the marked, off from all others", CHANGE, actions_ask_partition},
     {{'X'},         "X",     "Cut",       "heal all links, or cut between two marked nodes", CHANGE, actions_ask_link},
+    {{'V'},         "V",     "Time out",  "time the queen out: it starts an election now", CHANGE, actions_ask_time_out,
+                             .needs = SYSTEM_TIME_OUT},
     {{'F'},         "F",     "Spoil links", "delay or lose the node's packets; X heals", CHANGE, menu_links},
     {{'T'},         "T",     "Terminate", "stop the node gracefully (SIGTERM)", CHANGE, actions_ask, ACTION_STOP},
     {{KEYS_F(9)},   "F9",    "Signal",    "choose a signal for the node", CHANGE, menu_signals},

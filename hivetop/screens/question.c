@@ -38,7 +38,8 @@ static bool is_still_meant(struct ui *ui, const struct model *model, struct acti
         action->process = (struct hive_process){0}; /* the launcher would refuse one that has ended */
         return true;
     }
-    if ((!node && action->node[0] && !action_is_on_task(action) && !action_is_on_side(action)) ||
+    bool is_list = action_is_on_side(action) || action->kind == ACTION_TIME_OUT;
+    if ((!node && action->node[0] && !action_is_on_task(action) && !is_list) ||
         (action_is_on_process(action) && (!node || node->process.pid != action->process.pid ||
                                           node->process.started_at != action->process.started_at))) {
         ui_set_status(ui, model, EVENT_WARNING, "the process of %s has ended meanwhile; nothing was done",
@@ -58,7 +59,7 @@ struct action *question_actions(struct ui *ui, size_t *count)
 static bool needs_launcher(const struct action *action)
 {
     return action_is_on_process(action) || action->kind == ACTION_CUT || action->kind == ACTION_HEAL ||
-           action_is_on_side(action);
+           action_is_on_side(action) || action->kind == ACTION_TIME_OUT;
 }
 
 unsigned question_confirm(const struct press *press)

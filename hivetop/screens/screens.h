@@ -109,6 +109,8 @@ unsigned actions_ask(const struct press *press);
 unsigned actions_ask_pause(const struct press *press);
 /* Asks whether to transfer the leadership to the selected queen. */
 unsigned actions_ask_transfer(const struct press *press);
+/* Asks whether to time out the marked queens or else the selected queen. */
+unsigned actions_ask_time_out(const struct press *press);
 /* Asks whether to drain the marked drones or else the selected drone, or to undrain them if all are
  * draining. */
 unsigned actions_ask_drain(const struct press *press);

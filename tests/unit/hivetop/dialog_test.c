@@ -119,7 +119,7 @@ static void expect_refusals(struct scene *scene, const char *reason)
         }
     }
     show_screen(scene, &overview_screen);
-    assert_int_equal(count, strlen("ESPRKTX|LAWODBF") + 1 + strlen("KRTR#UPD")); /* F9; the other screens */
+    assert_int_equal(count, strlen("ESPRKTX|LAWODBFV") + 1 + strlen("KRTR#UPD")); /* F9; the other screens */
 }
 
 TEST(neither_the_past_nor_a_read_only_dashboard_can_change_anything)

@@ -105,3 +105,51 @@ TEST(the_suggested_faults_outlast_the_election_timeout_at_any_speed)
     scene->model.slow = 0;
     assert_int_equal(link_faults_delay_ms(&scene->model), 2000);
 }
+
+/* ---- timeouts ---- */
+
+TEST(a_follower_is_timed_out_after_a_question)
+{
+    enable_faults(scene, 150);
+    expect_mode(scene, "jV", IN_QUESTION);
+    assert_shows(scene, "Time out q2?");
+    expect_status(scene, "n", "canceled");
+    struct control_request request = request_after(scene, "Vy");
+    assert_int_equal(request.verb, CONTROL_TIME_OUT);
+    assert_string_equal(request.node, "q2");
+}
+
+TEST(the_marked_queens_that_can_time_out_share_one_request)
+{
+    enable_faults(scene, 150);
+    for (size_t i = 0; i < scene->model.node_count; i++)
+        ui_mark(&scene->ui, scene->model.nodes[i]);
+    fixture_node(&scene->model, "q3")->condition = CONDITION_PAUSED;
+    struct control_request request = request_after(scene, "Vy");
+    assert_string_equal(request.node, "q2,q4,q5");
+    assert_int_equal(request.process.pid, 0);
+}
+
+TEST(a_refusal_to_time_out_names_its_reason)
+{
+    expect_status(scene, "jV", "q2 cannot be timed out: it was started without --enable-faults");
+    enable_faults(scene, 150);
+    expect_status(scene, "kV", "q1 cannot be timed out: it is the leader");
+    fixture_node(&scene->model, "q2")->condition = CONDITION_PAUSED;
+    expect_status(scene, "jV", "q2 cannot be timed out: it is paused");
+    fixture_node(&scene->model, "q3")->condition = CONDITION_DOWN;
+    expect_status(scene, "jV", "q3 cannot be timed out: it is down");
+    expect_status(scene, "GV", "cannot be timed out: it is a drone");
+    model_take_system(&scene->model, hive_system_find("etcd"));
+    expect_status(scene, "gjjjV", "Time out: not available for etcd");
+    assert_int_equal(mode_of(scene), NO_OVERLAY);
+}
+
+TEST(both_keys_work_in_the_picture_and_from_the_palette)
+{
+    enable_faults(scene, 150);
+    assert_int_equal(request_after(scene, "j:time out\ry").verb, CONTROL_TIME_OUT);
+    assert_int_equal(request_after(scene, ":delay\r\ry").change.kind, LINK_DELAY);
+    assert_string_equal(request_after(scene, "v\tVy").node, "q3");
+    assert_string_equal(request_after(scene, "F\ry").from, "q3");
+}
