@@ -307,7 +307,8 @@ static const struct hive_command verbs[] = {
          "Sends SIGTERM, and SIGKILL if the node is still running after 5 seconds. A drone of a named "
          "cluster gets more time, so that its programs have their whole grace period. The node stays down "
          "until it is restarted. Without NODE, the whole cluster ends, drones first, and its data is deleted "
-         "unless it has a --name. " MANY_TARGETS,
+         "unless it has a --name. The programs of a drone that was killed are then stopped, too. Warns if a "
+         "program with data was killed, or if it is unknown whether a program has ended. " MANY_TARGETS,
      .options = verb_options,
      .arguments_max = 1,
      .examples =

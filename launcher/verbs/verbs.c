@@ -22,6 +22,7 @@
 #include "hive/memory.h"
 #include "options/programs.h"
 #include "process/ending.h"
+#include "process/warnings.h"
 #include "systems/system.h"
 #include "verbs/load_verb.h"
 
@@ -420,7 +421,10 @@ int node_run(struct verb *verb)
     size_t i = 0;
     while (strcmp(changes[i].name, verb->command->name) != 0)
         i++;
-    return (int)change_nodes(verb, changes[i].verb);
+    int warnings = warnings_open(verb->cluster_file.launcher);
+    int status = (int)change_nodes(verb, changes[i].verb);
+    warnings_print(warnings);
+    return status;
 }
 
 int add_run(struct verb *verb)
@@ -518,7 +522,9 @@ static enum hive_exit stop_cluster(const struct verb *verb)
 
 int stop_run(struct verb *verb)
 {
+    int warnings = warnings_open(verb->cluster_file.launcher);
     int status = (int)(verb->words.count ? change_nodes(verb, CONTROL_STOP) : stop_cluster(verb));
+    warnings_print(warnings);
     if (status == HIVE_EXIT_OK && verb->words.count && strcasecmp(verb->words.items[0], "all") == 0)
         puts("the cluster goes on without nodes: 'launcher restart all' starts them, 'launcher stop' "
              "ends it");
