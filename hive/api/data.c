@@ -70,7 +70,14 @@ static cJSON *describe(const struct node *node, const struct fsm *fsm, const str
     add_text_or_null(json, "task", id);
     cJSON_AddBoolToObject(json, "deleting", data->is_deleting);
     cJSON_AddBoolToObject(json, "busy", fsm_data_is_busy(fsm, data));
-    cJSON_AddBoolToObject(json, "on_hold", fsm_data_is_held(data, clock.now_ms - clock.ahead_ms));
+    int64_t time_ms = clock.now_ms - clock.ahead_ms;
+    bool is_held = fsm_data_is_held(data, time_ms);
+    cJSON_AddBoolToObject(json, "on_hold", is_held);
+    if (is_held)
+        cJSON_AddNumberToObject(json, "hold_ms", (double)(data->held_until_ms - time_ms));
+    if (is_held && place.drone)
+        cJSON_AddNumberToObject(json, "idle_ms",
+                                (double)(hive_clock_monotonic_ms() - place.drone->advanced_ms));
     if (place.data && is_stranded(scheduler, &place))
         cJSON_AddTrueToObject(json, "stranded");
     cJSON_AddNumberToObject(json, "created_index", (double)data->created_index);
@@ -189,7 +196,7 @@ bool data_read_name(struct hive_request *request, struct fsm_bytes *name)
     return false;
 }
 
-void data_answer_document(struct hive_request *request, const struct fsm *fsm)
+void data_answer_document(struct hive_request *request, const struct fsm *fsm, uint32_t previous_hold_ms)
 {
     struct fsm_data_owner owner;
     struct fsm_bytes name;
@@ -197,16 +204,20 @@ void data_answer_document(struct hive_request *request, const struct fsm *fsm)
         return;
     unsigned owners = fsm_data_resolve(fsm, name, &owner);
     const struct fsm_data *data = owners == 1 ? fsm_data_find(fsm, &owner) : NULL;
-    if (data)
-        answer_document(request, describe(hive_request_context(request), fsm, data));
-    else
+    if (!data) {
         data_answer_unresolved(request, owners);
+        return;
+    }
+    cJSON *json = describe(hive_request_context(request), fsm, data);
+    if (previous_hold_ms)
+        cJSON_AddNumberToObject(json, "previous_hold_ms", previous_hold_ms);
+    answer_document(request, json);
 }
 
 static void on_get(const struct queen_answer *answer, void *request)
 {
     if (!answer_unless_done(request, answer))
-        data_answer_document(request, answer->fsm);
+        data_answer_document(request, answer->fsm, 0);
 }
 
 void handle_get_data(struct hive_request *request, void *context)

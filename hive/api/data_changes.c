@@ -34,7 +34,8 @@ static void on_changed(const struct queen_answer *answer, void *context)
     else if (result->status != FSM_OK)
         hive_request_reply_problem(request, 409, "conflict", "%s", explain_conflict(result->type));
     else if (result->type != FSM_DATA_DELETE && result->type != FSM_DATA_ABANDON)
-        data_answer_document(request, queen_state(node->queen));
+        data_answer_document(request, queen_state(node->queen),
+                             result->type == FSM_DATA_HOLD ? result->held_ms : 0);
     else
         answer_json(request, 200, "{\"result\":\"OK\"}");
 }

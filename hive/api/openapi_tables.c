@@ -138,7 +138,8 @@ const struct api_document api_documents[] = {
     {"Data", .fields = "name text, application text|null, directory text, drone text, drone_name text, "
                        "drone_hostname text, task text|null, deleting flag, generation int, condition text, "
                        "copy_generation? int, bytes int|null, used_at_ms? int, busy flag, "
-                       "on_hold flag, stranded? flag, created_index int, inherited? flag, copied_for? text"},
+                       "on_hold flag, hold_ms? int, idle_ms? int, previous_hold_ms? int, "
+                       "stranded? flag, created_index int, inherited? flag, copied_for? text"},
     {"OtherCopy", .fields = "name text, application text|null, directory text, drone text, drone_name text, "
                             "drone_hostname text, generation int, copy_generation? int, condition text, "
                             "bytes int|null, replaced? flag, dismissed? flag, used_at_ms? int, advice? text"},
@@ -464,6 +465,9 @@ const struct api_meaning api_meanings[] = {
     {"awaited_drone", "A drone of the backup that is not back, so no new data is created yet"},
     {"inherited", "The application `heir` would take this data over"},
     {"on_hold", "Nothing starts on this data for now"},
+    {"hold_ms", "The time that is left of the hold"},
+    {"idle_ms", "During a hold: the time since a copy of data on this drone last advanced"},
+    {"previous_hold_ms", "The time that was left of the hold which this request has replaced"},
     {"offset", "Of the data in the snapshot"},
     {"oldest", "The index of the oldest change that is known"},
     {"op", "What is done with the key"},

@@ -33,7 +33,9 @@ const struct hive_command cli_verbs[] = {
                     "snapshot, the certificate authority with the token, and the data of all services. One "
                     "instance after the other is stopped while its data is read. If anything cannot be "
                     "saved, or FOLDER hangs for a minute, no backup is added. Exit status 8: the backup is "
-                    "complete, but an instance has not started again. See docs/backups.md.",
+                    "complete, but an instance has not started again.\n\nA backup waits while another "
+                    "command saves or moves the same data. That wait counts towards --timeout only while the "
+                    "other copy does not advance. See docs/backups.md.",
      .arguments_min = 1, .arguments_max = 1,
      .examples = "hive backup /mnt/backups --keep 7\n    Add a backup, and keep the newest seven\n"},
     {VERB(data), .known_as = "volume volumes",
@@ -47,7 +49,8 @@ const struct hive_command cli_verbs[] = {
          "'move NAME DRONE' stops the instance, copies and verifies its files, and starts it on "
          "that drone. If it is interrupted, repeat it. 'save NAME FILE' stops it while the "
          "files are written to a tar file. 'restore NAME FILE [DRONE]' restarts it on the files "
-         "of one, and keeps the previous copy. FILE can be -.\n\n"
+         "of one, and keeps the previous copy. FILE can be -. A move or a save waits while another "
+         "command copies the same data.\n\n"
          "'adopt NAME DRONE [DIRECTORY]' makes another copy the current one, and restarts the "
          "instance on it. "
          "'delete' removes one that no instance uses, as soon as its drone can be reached. "

@@ -96,13 +96,15 @@ static void *run(void *argument)
         hive_error_set(&error, result, "%s",
                        place->is_replaced ? "another command has begun to copy the same data"
                                           : "the transfer was cancelled");
+    /* With such a transfer, a client has only tested whether this drone can receive data. */
+    bool was_trial = order->is_incoming && !*order->name && transfer->progress.is_cancelled;
     if (order->compared_generation)
         hive_log_info("data compared", LOG_S("name", order->clone),
                       LOG_S("result", result ? error.message : "unchanged"));
-    else if (result)
+    else if (result && !was_trial)
         hive_log_warning("data was not transferred", LOG_S("name", order->directory),
                          LOG_S("reason", error.message));
-    else
+    else if (!result)
         hive_log_info(order->is_incoming ? "data received" : "data sent", LOG_S("name", order->directory));
     transfer_end(transfer, result ? error.message : NULL);
     int64_t end_ms = hive_clock_monotonic_ms();

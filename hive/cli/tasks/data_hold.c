@@ -1,10 +1,16 @@
 /* Every start raises the generation of data. So if a request with the generation of the hold succeeds, the
- * files have not been used since, even if the hold has expired in between. */
+ * files have not been used since, even if the hold has expired in between.
+ *
+ * Commands that copy the same data take turns. A command requests the hold only when it sees no other
+ * command's hold. If two commands do so at once, the log puts their requests in order, and the answer to the
+ * second request reports the hold of the first. That request has only renewed the hold, and its command waits
+ * again. So the leader keeps no queue, and an election changes nothing. */
 #include "cli/tasks/data_hold.h"
 
 #include <assert.h>
 #include <errno.h>
 #include <inttypes.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "cli/progress.h"
@@ -19,6 +25,7 @@
 #define HOLD_MS         15000
 #define RENEW_MS        1000
 #define POLL_MS         25
+#define TURN_POLL_MS    200
 #define DIRECTORY_BYTES 95 /* the longest name that a drone takes */
 
 #define AT(member) HIVE_JSON_AT(struct data_record, member)
@@ -38,6 +45,9 @@ const struct hive_json_field data_record_fields[] = {
     {"created_index", HIVE_JSON_NUMBER, AT(created_index)},
     {"busy", HIVE_JSON_FLAG, AT(is_busy)},
     {"on_hold", HIVE_JSON_FLAG, AT(is_on_hold)},
+    {"hold_ms", HIVE_JSON_NUMBER, AT(hold_ms)},
+    {"idle_ms", HIVE_JSON_NUMBER, AT(idle_ms)},
+    {"previous_hold_ms", HIVE_JSON_NUMBER, AT(previous_hold_ms)},
     {"stranded", HIVE_JSON_FLAG, AT(is_stranded)},
     {0},
 };
@@ -75,6 +85,8 @@ static enum hive_exit request(const struct data_hold *hold, const char *action, 
                                    .is_idempotent = true,
                                    .is_for_leader = true};
     enum hive_exit status = hive_call(&hold->cli->target, &call, &answer, error);
+    if (!status) /* the answer leaves out the fields that do not apply */
+        *record = (struct data_record){0};
     if (answer.status == 405)
         hive_error_set(error, -ENOTSUP, "the queens are too old for this: upgrade them");
     else if (strcmp(answer.problem.type, "conflict") == 0)
@@ -118,11 +130,6 @@ static enum hive_exit await_condition(struct data_hold *hold, bool must_be_marke
     return HIVE_EXIT_CONFLICT;
 }
 
-enum hive_exit data_hold_await_current(struct data_hold *hold)
-{
-    return await_condition(hold, false);
-}
-
 enum hive_exit data_hold_await_confirmed(struct data_hold *hold)
 {
     if (await_condition(hold, true)) {
@@ -133,6 +140,50 @@ enum hive_exit data_hold_await_confirmed(struct data_hold *hold)
 }
 
 /* ---- holding ---- */
+
+/* Returns true if a hold with this time left belongs to a command that may still be copying. A longer hold is
+ * a script's own, under which the script may run this command. A hold that is about to expire belongs to a
+ * command that was killed, and is taken over so that the instance does not start only to be stopped. */
+static bool is_of_command(int64_t left_ms)
+{
+    return left_ms > RENEW_MS && left_ms <= HOLD_MS;
+}
+
+/* Returns true if another command holds the data. If the leader is too old to report the time that is left,
+ * every hold counts. */
+static bool is_taken(const struct data_record *record)
+{
+    return record->is_on_hold && (!record->hold_ms || is_of_command(record->hold_ms));
+}
+
+enum hive_exit data_hold_await_other(struct data_hold *hold, int64_t *end_ms)
+{
+    const struct data_record *record = &hold->record;
+    enum hive_exit status = HIVE_EXIT_OK;
+    for (int64_t since_ms = hive_clock_monotonic_ms(); !status && is_taken(record);) {
+        int64_t now_ms = hive_clock_monotonic_ms();
+        if (!hold->has_waited && !hold->cli->quiet)
+            cli_notice("waiting for another command that saves or moves %s", record->name);
+        hold->has_waited = true;
+        if (record->is_busy) /* the copy cannot begin before the program has ended */
+            since_ms = now_ms;
+        /* Progress is reported with each renewal, so only the time up to the last renewal counts. */
+        int64_t stalled_ms = MIN(record->idle_ms, now_ms - since_ms) - (HOLD_MS - record->hold_ms);
+        if (stalled_ms > hold->cli->timeout_ms + RENEW_MS) {
+            hive_error_set(&hold->error, -ETIMEDOUT,
+                           "another command holds %s, and has reported no progress within --timeout: "
+                           "repeat this command when that one has ended",
+                           record->name);
+            return HIVE_EXIT_CONFLICT;
+        }
+        status = data_hold_status(data_pause(hold->signals, TURN_POLL_MS, &hold->error));
+        if (!status)
+            status = data_hold_look_up(hold);
+        if (end_ms)
+            *end_ms = hive_clock_monotonic_ms() + record->hold_ms + hold->cli->timeout_ms;
+    }
+    return status;
+}
 
 /* Sends a request that takes, renews or releases the hold, with the progress and the target of a move. The
  * leader refuses to hold the data for a target drone that it has lost. */
@@ -178,13 +229,13 @@ static void stop_renewing(struct data_hold *hold)
     hold->is_held = false;
 }
 
-enum hive_exit data_hold_take(struct data_hold *hold, struct data_link *waiting)
+enum hive_exit data_hold_take(struct data_hold *hold)
 {
     struct data_record last_user = hold->record; /* the last record in which a task used the data */
     char *body = hive_format("{\"ttl_ms\":%d}", HOLD_MS);
     enum hive_exit status = request_hold(hold, body, false, &hold->record, &hold->error);
     free(body);
-    if (status)
+    if (status || is_of_command(hold->record.previous_hold_ms))
         return status;
     hold->generation = hold->record.generation;
     if (pthread_create(&hold->renewer, NULL, renew, hold))
@@ -193,15 +244,16 @@ enum hive_exit data_hold_take(struct data_hold *hold, struct data_link *waiting)
     while (!status) {
         if (hold->record.is_busy)
             last_user = hold->record;
-        status = data_hold_await_current(hold);
+        status = await_condition(hold, false);
         if (status || !hold->record.is_busy)
             break;
         if (hold->record.generation != hold->generation) /* the hold has expired */
             return data_hold_release(hold);
         cli_progress(hold->cli, "waiting for the end of %s", hold->record.task);
         status = pause_briefly(hold);
-        if (!status && waiting)
-            status = data_hold_status(data_link_keep(waiting, &hold->error));
+        if (!status && hold->is_target_lost)
+            status = data_hold_status(
+                hive_error_set(&hold->error, -EHOSTUNREACH, "%s: this drone is lost", hold->target));
     }
     if (last_user.is_busy && !hold->record.is_busy)
         cli_slow_stops_warn_of(hold->cli, last_user.task);
@@ -290,7 +342,9 @@ enum hive_exit data_hold_switch_back(struct data_hold *hold, const struct data_s
     return HIVE_EXIT_UNAVAILABLE;
 }
 
-static bool has_started(struct data_hold *hold)
+/* ---- waiting for the instance ---- */
+
+static bool has_started(struct data_hold *hold, bool must_be_up)
 {
     struct cli cli = *hold->cli;
     const char *state = "";
@@ -305,23 +359,52 @@ static bool has_started(struct data_hold *hold)
     cJSON *task = cli_get_json(&cli, path, &(enum hive_exit){0});
     bool is_settled = task && !hive_json_string(task, "state", &state, NULL) &&
                       strcmp(state, "pending") != 0 && strcmp(state, "assigned") != 0;
+    bool is_up = cJSON_IsTrue(hive_json_find(task, "up"));
     cJSON_Delete(task);
     free(path);
-    return is_settled;
+    return is_settled && (is_up || !must_be_up);
 }
 
 enum hive_exit data_hold_await_start(struct data_hold *hold)
 {
     int64_t end_ms = hive_clock_monotonic_ms() + hold->cli->timeout_ms;
     do {
-        if (has_started(hold))
+        if (has_started(hold, false))
             return HIVE_EXIT_OK;
+        if (data_hold_await_other(hold, &end_ms))
+            break;
         cli_progress(hold->cli, "starting %s", hold->record.task);
     } while (hive_clock_monotonic_ms() < end_ms && !pause_briefly(hold));
     hive_error_set(&hold->error, -ETIMEDOUT,
                    "%s is on %s now, but its instance does not run yet: see 'hive tasks %s'", hold->name,
                    data_site_label(&hold->record.site), hold->record.task);
     return HIVE_EXIT_PENDING;
+}
+
+/* Gives the instance the time to come up after another command's hold, since a program that is still loading
+ * its data may not stop cleanly. The last pause lets the other command see the instance up, too. */
+static enum hive_exit let_instance_start(struct data_hold *hold)
+{
+    int64_t end_ms = hive_clock_monotonic_ms() + HIVE_CHECK_START_MS;
+    enum hive_exit status = HIVE_EXIT_OK;
+    for (bool is_over = false; !status && !is_over && !hold->record.is_on_hold;) {
+        is_over = has_started(hold, true) || hive_clock_monotonic_ms() >= end_ms;
+        status = data_hold_status(data_pause(hold->signals, TURN_POLL_MS, &hold->error));
+    }
+    return status;
+}
+
+enum hive_exit data_hold_await_turn(struct data_hold *hold)
+{
+    enum hive_exit status = await_condition(hold, false);
+    while (!status && is_taken(&hold->record)) {
+        status = data_hold_await_other(hold, NULL);
+        if (!status)
+            status = let_instance_start(hold);
+        if (!status)
+            status = await_condition(hold, false);
+    }
+    return status;
 }
 
 /* ---- begin and end ---- */

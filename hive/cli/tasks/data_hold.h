@@ -24,6 +24,11 @@ struct data_record {
     /* The Unix time of the last use, or 0 if that is unknown. */
     int64_t used_at_ms;
     bool is_busy, is_on_hold, is_stranded;
+    /* The time that is left of the hold, and the time since a copy of data on this drone last advanced. Both
+     * are 0 if the leader does not report them. */
+    int64_t hold_ms, idle_ms;
+    /* In the answer to a request for a hold, the time that was left of the previous hold. */
+    int64_t previous_hold_ms;
 };
 extern const struct hive_json_field data_record_fields[];
 
@@ -47,6 +52,9 @@ struct data_hold {
     /* True if the switch only puts an original back, and does not choose it over its heir. */
     bool keeps_heir;
 
+    /* True if the user has been informed that this command waits for another one. */
+    bool has_waited;
+
     /* Whether the data is on hold, at which generation, and the thread that renews the hold. */
     bool is_held;
     uint64_t generation;
@@ -69,17 +77,24 @@ enum hive_exit data_hold_status(int result);
 
 /* Gets the leader's record of the data into `hold->record`. */
 enum hive_exit data_hold_look_up(struct data_hold *hold);
-/* Looks the data up repeatedly until the leader sees its current copy on the drone. Fails if that does not
- * happen within --timeout. */
-enum hive_exit data_hold_await_current(struct data_hold *hold);
 /* Waits after a switch until the drone has marked the new copy as the current one, and the leader has seen
  * that. Returns HIVE_EXIT_PENDING if that cannot be confirmed within --timeout. */
 enum hive_exit data_hold_await_confirmed(struct data_hold *hold);
 
-/* Puts the data on hold, which stops its instance, and waits until the instance has ended. The transfer
- * `waiting`, which may be NULL, is kept alive meanwhile. A thread renews the hold, so the hold expires if
- * this process dies. Prints a warning if the stop was slow. */
-enum hive_exit data_hold_take(struct data_hold *hold, struct data_link *waiting);
+/* Waits while another command holds the data, if `hold->record` shows such a hold. The deadline `*end_ms`,
+ * which may be NULL, is then set to --timeout after the end of that hold. Fails if the other command's copy
+ * does not advance for --timeout. */
+enum hive_exit data_hold_await_other(struct data_hold *hold, int64_t *end_ms);
+/* Waits until no other command holds the data, and the leader sees its current copy. After a wait for another
+ * command, the instance first gets the time to come up. */
+enum hive_exit data_hold_await_turn(struct data_hold *hold);
+
+/* Puts the data on hold, which stops its instance, and waits until the instance has ended. A thread renews
+ * the hold, so the hold expires if this process dies. Prints a warning if the stop was slow.
+ *
+ * Call data_hold_await_turn() first. If another command has taken the hold since then, this function succeeds
+ * without setting `is_held`, and the caller repeats both calls. */
+enum hive_exit data_hold_take(struct data_hold *hold);
 /* Ends the hold, so that the instance can start again. Fails if the data may have been used since
  * data_hold_take(). */
 enum hive_exit data_hold_release(struct data_hold *hold);

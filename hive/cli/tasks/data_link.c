@@ -231,6 +231,8 @@ int data_link_read(struct data_link *link, data_sink *sink, void *context, struc
     while (advance(link, client, KEEP_MS)) {
         link->result = sink(context, link->buffer.data, link->buffer.size, &link->error);
         link->offset += link->buffer.size;
+        if (link->progress && link->buffer.size) /* a move may take long to fill its next part */
+            *link->progress = true;
         hive_buffer_clear(&link->buffer);
         keep_partner(link);
         if (!link->partner)

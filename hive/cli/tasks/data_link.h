@@ -42,8 +42,9 @@ struct data_link {
     struct hive_error error;
 };
 
-/* Begins a transfer of the data with this full name, and waits until the drone is ready to copy. The drone
- * receives the data if `is_incoming` is set, and otherwise sends it. */
+/* Begins a transfer, and waits until the drone is ready to copy. The drone receives the data if `is_incoming`
+ * is set, and otherwise sends it. `name` is empty, or the full name of the data. In that case, the drone
+ * cancels an earlier transfer with this name and direction, whose files may take up the room. */
 int data_link_open(struct data_link *link, const char *name, bool is_incoming, struct hive_error *error);
 /* Frees the link, and cancels its transfer on the drone unless the transfer has ended. */
 void data_link_finish(struct data_link *link);

@@ -75,16 +75,15 @@ static enum hive_exit delete_leftovers(cJSON *page, void *context)
     return HIVE_EXIT_OK;
 }
 
-/* Names the new directory, and opens the transfer to the target drone. This is done before the instance is
- * stopped, so that it keeps running if the drone cannot take the data. */
-static enum hive_exit open_target(struct data_hold *hold, struct data_link *target)
+/* Names the new directory, and opens a transfer to the target drone. See data_link_open() for `name`. */
+static enum hive_exit open_target(struct data_hold *hold, struct data_link *target, const char *name)
 {
     char origin[ORIGIN_BYTES + 1];
     format_origin(&hold->record.site, origin);
     char *mark = hive_format("%s%" PRIx64, origin, hold->record.generation);
     data_hold_name_copy(hold, mark, &target->site);
     free(mark);
-    return data_hold_status(data_link_open(target, hold->record.name, true, &hold->error));
+    return data_hold_status(data_link_open(target, name, true, &hold->error));
 }
 
 static enum hive_exit copy_files(struct data_hold *hold, struct data_link *target)
@@ -94,7 +93,7 @@ static enum hive_exit copy_files(struct data_hold *hold, struct data_link *targe
                                .site = hold->record.site,
                                .partner = target,
                                .progress = &hold->has_advanced};
-    int result = data_link_open(&source, hold->record.name, false, &hold->error);
+    int result = data_link_open(&source, "", false, &hold->error);
     if (!result)
         result = data_link_read(&source, data_link_write, target, &hold->error);
     if (!result)
@@ -107,14 +106,29 @@ static enum hive_exit copy_files(struct data_hold *hold, struct data_link *targe
     return data_hold_status(result);
 }
 
+/* Waits for this command's turn, and puts the data on hold unless it is on the target drone by then. A trial
+ * transfer comes first, so that the instance keeps running if that drone cannot take the data. The trial has
+ * no name, since it must not cancel the transfer of a move that gets the hold before this one. */
+static enum hive_exit take_turn(struct data_hold *hold, const struct data_link *target)
+{
+    enum hive_exit status = HIVE_EXIT_OK;
+    while (!status && !hold->is_held) {
+        struct data_link trial = *target;
+        status = data_hold_await_turn(hold);
+        if (status || strcmp(hold->record.site.drone, target->site.drone) == 0)
+            break;
+        hold->target = target->site.drone;
+        status = open_target(hold, &trial, "");
+        data_link_finish(&trial);
+        if (!status)
+            status = data_hold_take(hold);
+    }
+    return status;
+}
+
 static enum hive_exit move(struct data_hold *hold, struct data_link *target)
 {
-    hold->target = target->site.drone;
-    target->is_lost = &hold->is_target_lost;
-    target->progress = &hold->has_advanced;
-    enum hive_exit status = open_target(hold, target);
-    if (!status)
-        status = data_hold_take(hold, target);
+    enum hive_exit status = open_target(hold, target, hold->record.name);
     const struct data_site source = hold->record.site;
     /* The source is deleted only at this generation, since a user may adopt it again before then. An unmarked
      * source is about to get a generation, so it is deleted at any. */
@@ -156,8 +170,10 @@ int cli_data_move(const struct cli *cli)
         return status;
     data_hold_init(&hold, cli, cli->arguments.items[1]);
     target.signals = hold.signals;
-    status = data_hold_await_current(&hold);
-    if (!status && strcmp(hold.record.site.drone, target.site.drone) != 0)
+    target.is_lost = &hold.is_target_lost;
+    target.progress = &hold.has_advanced;
+    status = take_turn(&hold, &target);
+    if (!status && hold.is_held)
         status = move(&hold, &target);
     if (!status)
         status = conclude(&hold, &target);

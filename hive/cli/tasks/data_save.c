@@ -75,6 +75,7 @@ static int write_or_keep(struct output *output, const char *data, size_t bytes, 
         save_target_unwatch();
         if (result)
             return fail_to_write(output, result, error);
+        output->hold->has_advanced = true;
     }
     return 0;
 }
@@ -142,6 +143,8 @@ static enum hive_exit await_restart(struct data_hold *hold)
     for (;;) {
         struct hive_task task = hive_task_of(NULL);
         bool is_known = !data_hold_look_up(hold);
+        if (is_known && data_hold_await_other(hold, &end_ms))
+            end_ms = start_ms = 0;
         cJSON *json = is_known ? get_user(hold, &task) : NULL;
         bool is_unwanted = is_known && !*hold->record.task, runs = hive_task_is(&task, "running");
         bool has_failed = hive_task_is(&task, "pending") && task.restart_at_ms;
@@ -175,7 +178,7 @@ static enum hive_exit save(struct data_hold *hold, struct output *output, struct
                                .signals = hold->signals,
                                .site = hold->record.site,
                                .progress = &hold->has_advanced};
-    int result = data_link_open(&source, hold->record.name, false, &hold->error);
+    int result = data_link_open(&source, "", false, &hold->error);
     if (!result)
         result = data_link_read(&source, write_output, output, &hold->error);
     if (result && output->rest.size) /* the drone, too, gives up on a transfer that has stalled */
@@ -219,15 +222,17 @@ int data_archive_save(const struct cli *cli, struct data_archive *archive, bool 
     save_target_watch(output.path, NULL, 0);
     enum hive_exit status = is_file ? open_file(&output, &hold.error) : HIVE_EXIT_OK;
     save_target_unwatch();
-    if (!status)
-        status = data_hold_await_current(&hold);
-    archive->site = hold.record.site;
-    archive->is_absent = status && *hold.record.name;
-    bool was_working = !status && is_working(&hold);
-    bool was_busy = hold.record.is_busy; /* then an older copy can have the same generation */
-    if (!status)
-        status = data_hold_take(&hold, NULL);
-    archive->least_generation = hold.record.generation + was_busy;
+    bool was_working = false;
+    while (!status && !hold.is_held) {
+        status = data_hold_await_turn(&hold);
+        archive->site = hold.record.site;
+        archive->is_absent = status && *hold.record.name && !data_record_is(&hold.record, "current");
+        was_working = !status && is_working(&hold);
+        bool was_busy = hold.record.is_busy; /* then an older copy can have the same generation */
+        if (!status)
+            status = data_hold_take(&hold);
+        archive->least_generation = hold.record.generation + was_busy;
+    }
     if (!status)
         status = save(&hold, &output, archive, was_working);
     int exit_status = data_hold_finish(&hold, status);
