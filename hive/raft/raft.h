@@ -280,8 +280,8 @@ enum raft_event_type {
     RAFT_EVENT_TIMING,
     /* Like RAFT_EVENT_SNAPSHOT, for the newest snapshot: `compact.snapshot` is not used. */
     RAFT_EVENT_COMPACT,
-    /* The user times this server out: if the status is OK, it has become a candidate in the next term (Fig. 2),
-     * without a pre-vote. */
+    /* The user times this server out: if the status is OK, it has become a candidate in the next term
+     * (Fig. 2), without a pre-vote. */
     RAFT_EVENT_TIME_OUT,
 };
 

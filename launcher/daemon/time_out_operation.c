@@ -51,8 +51,8 @@ static const char *find_obstacle(const struct operation *operation, size_t i)
     return NULL;
 }
 
-/* Adds the requested queens to the operation's names. A word such as "queens" leaves out the nodes that cannot
- * be timed out. Returns false if the request has been answered, or will be retried. */
+/* Adds the requested queens to the operation's names. A word such as "queens" leaves out the nodes that
+ * cannot be timed out. Returns false if the request has been answered, or will be retried. */
 static bool choose_queens(struct operation *operation)
 {
     const struct hive_cluster_file *file = operation->nodes->cluster_file;

@@ -120,7 +120,7 @@ static bool got_enough_votes(const struct hive_story *story, const struct hive_e
     return votes > candidate->voters / 2;
 }
 
-/* Returns true if the queen of `event` runs, votes or judges a log in the election that `time_out` has begun. */
+/* Returns true if the queen of `event` runs, votes or judges a log in the term of `time_out`. */
 static bool takes_part(const struct hive_event *event, const struct hive_event *time_out)
 {
     bool judges_log = event->kind == HIVE_EVENT_REFUSED && hive_reason_of(event) == HIVE_REASON_OLDER_LOG;
@@ -129,7 +129,8 @@ static bool takes_part(const struct hive_event *event, const struct hive_event *
 }
 
 /* Returns true if a majority has taken part in the election that `time_out` has begun. No pre-vote precedes
- * such an election, so a queen that is cut off can begin it, while the others elect a leader of the same term. */
+ * such an election, so a queen that is cut off can begin it, while the others elect a leader of the same
+ * term. */
 static bool has_reached_majority(const struct hive_story *story, const struct hive_event *time_out)
 {
     int queens = 0;
