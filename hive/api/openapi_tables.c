@@ -463,7 +463,7 @@ const struct api_meaning api_meanings[] = {
     {"now_us", "The sender's clock: compare other times of the document with this"},
     {"number", "Counts the events of one queen"},
     {"awaited_drone", "A drone of the backup that is not back, so no new data is created yet"},
-    {"inherited", "The application `heir` would take this data over"},
+    {"inherited", "The application `heir` would get a copy of this data"},
     {"on_hold", "Nothing starts on this data for now"},
     {"hold_ms", "The time that is left of the hold"},
     {"idle_ms", "During a hold: the time since a copy of data on this drone last advanced"},
