@@ -118,6 +118,26 @@ def test_the_keys_of_the_tutorial_do_what_it_says(state, open_terminal):
     press("[", "FROZEN")
     terminal.rewind_until(f"{name} pre-vote")
     press("0", "LIVE")
+
+    terminal.await_text("^ WELL")
+    name, term = terminal.leader()
+    follower = "q2" if name == "q1" else "q1"
+    for end in (name, follower):
+        terminal.select(end)
+        terminal.press("Space")
+        terminal.await_text(rf"\+{end} ")
+    press("X", "Cut the link")
+    press("y", "is cut")
+    terminal.press("Escape")
+    terminal.await_text(r"(?s)\A(?!.*\+q\d )")
+    terminal.select(name)
+    press("E", f"WRITE x={value + 2}: committed")
+    terminal.select(follower)
+    press("V", f"Time out {follower}")
+    press("y", f"refuse {follower}: outdated log")
+    assert terminal.await_lasting_leader_after(term)[0] != follower
+    press("X", "^ WELL")
+
     press("q", "keep it running")
     press("d", "runs in the background")
     assert not keys
