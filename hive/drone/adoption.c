@@ -48,6 +48,9 @@ static int adopt(const struct adoption *adoption, const char *name, int64_t end_
     if (!task_directory_parse(name, id, &attempt))
         return 0;
     char *directory = task_directory_path(adoption->directory, id, attempt);
+    char *awaited = hive_format("%s/" TASK_AWAITED_FILE, directory);
+    unlink(awaited); /* or the launcher would warn of an old stop when this drone ends */
+    free(awaited);
     char *cluster = task_directory_read(directory, TASK_CLUSTER_FILE);
     int result = find_status(directory, end_ms, &status), end = -1;
     if (!result && status.state == FSM_TASK_RUNNING &&

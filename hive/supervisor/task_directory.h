@@ -13,7 +13,7 @@
  *     session       the name of the program's session
  *     status        how far it has come: struct task_status
  *     logged        exists once a drone has logged that its stop was slow
- *     awaited       exists from a stop by the launcher until it has read the result
+ *     awaited       exists from a stop by the launcher until it has read the result, or a drone starts
  *     output-N      standard output and error, from byte N on; the last two of these files are kept
  *     errors/       with "pipe": the output-N of standard error; see also attachment.h
  *     commands/     see commands.h
@@ -33,6 +33,7 @@
 #include "hive/process.h"
 #include "state/tasks.h"
 
+#define TASK_AWAITED_FILE "awaited"
 #define TASK_CLUSTER_FILE "cluster"
 #define TASK_DATA_FILE    "data"
 #define TASK_LOGGED_FILE  "logged"

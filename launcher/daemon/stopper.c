@@ -4,9 +4,9 @@
 
 #include <errno.h>
 #include <signal.h>
+#include <string.h>
 #include <sys/stat.h>
 
-#include "base/file.h"
 #include "hive/clock.h"
 #include "hive/memory.h"
 #include "hosts/remote.h"
@@ -69,15 +69,25 @@ static int spawn_stopper(struct nodes *nodes, size_t i, bool must_kill, struct h
     return result;
 }
 
+/* Returns true if --drone-args has --data-dir, which may be abbreviated. */
+static bool has_own_directory(const struct hive_strings *arguments)
+{
+    for (size_t i = 0; i < arguments->count; i++) {
+        size_t bytes = strcspn(arguments->items[i], "=");
+        if (bytes > strlen("--") && strncmp(arguments->items[i], "--data-dir", bytes) == 0)
+            return true;
+    }
+    return false;
+}
+
 /* Returns true if node `i` needs a stopper, and can get one. */
 static bool needs_stopper(struct nodes *nodes, size_t i)
 {
     const struct hive_cluster_file_node *node = &nodes->cluster_file->nodes[i];
-    if (!node->host) {
-        if (nodes->command->drone_arguments.count && !file_exists_in(node->data_directory, "tasks"))
-            warn_of_unknown(nodes, i, "the drone does not use the launcher's data directory");
+    if (has_own_directory(&nodes->command->drone_arguments))
+        warn_of_unknown(nodes, i, "the drone does not use the launcher's data directory");
+    if (!node->host)
         return stopper_check(nodes, i) > 0;
-    }
     if (hosts_is_connected(nodes->hosts, node->host))
         return true;
     warn_of_unknown(nodes, i, "the connection to its host is lost");

@@ -163,11 +163,17 @@ def test_a_lost_host_is_named(shop):
         assert is_alive(shop.pid) and "unknown whether the programs of d1 have ended" in warning
 
 
-def test_a_drone_with_its_own_directory_is_named(shop):
-    shop.start("--bin", f"d1={V1_8_2.program()}", "--drone-args", f"--allow exec --data-dir {shop.folder}/drone")
+@pytest.mark.parametrize("option", ["--data-dir ", "--data="])
+def test_a_drone_with_its_own_directory_is_named(shop, option):
+    shop.start("--bin", f"d1={V1_8_2.program()}", "--drone-args", f"--allow exec {option}{shop.folder}/drone")
     shop.deploy(600, 600)
     (warning,) = finish(shop.begin("launcher kill d1 && launcher stop"))
     assert is_alive(shop.pid) and "unknown whether the programs of d1 have ended" in warning
+
+
+def test_a_drone_that_has_never_started_causes_no_warning(shop):
+    shop.start("--drone-args", "--no-such-option")
+    assert finish(shop.begin("launcher stop")) == []
 
 
 def test_a_program_without_a_supervisor_is_named(shop):
@@ -223,6 +229,16 @@ def test_the_advised_command_saves_the_next_stop(shop, command):
     await_(lambda: (shop.folder / "pid").exists(), "the program runs again")
     advice = re.search("'(hive update .*) TIME'", warning)[1]
     assert shop.run(f"rm stopping && {advice} 2m --wait") == [] and (shop.folder / "saved").exists()
+
+
+@pytest.mark.parametrize("command", ["launcher kill d1 && launcher restart d1", "launcher stop && launcher --name shop --detach"])
+def test_an_earlier_stop_is_not_reported_at_the_end_of_the_cluster(shop, command):
+    """The program outlives a drone, and the next drone cuts off its save."""
+    shop.start(*(("--drone-args", "--on-exit keep") if "--detach" in command else ()))
+    shop.deploy(600, 1)
+    shop.run(command)
+    assert len(shop.run("hive stop db --wait")) == 1
+    assert finish(shop.begin("launcher stop")) == []
 
 
 def test_a_job_gets_no_advice_to_update_it(shop):
