@@ -214,6 +214,8 @@ static void note_remaining_data(struct operation *operation, const struct hive_c
     struct hive_buffer note = {0};
     if (operation->note)
         hive_buffer_format(&note, "%s; ", operation->note);
+    if (node->role == HIVE_ROLE_DRONE && node->exit_status) /* no stopper follows a drone that is removed */
+        hive_buffer_format(&note, "%s did not end normally, so its programs may still run; ", node->name);
     if (cluster_file->keep)
         hive_buffer_format(&note,
                            "its data remains on its host %s: delete "

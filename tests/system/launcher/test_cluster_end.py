@@ -163,6 +163,16 @@ def test_a_lost_host_is_named(shop):
         assert is_alive(shop.pid) and "unknown whether the programs of d1 have ended" in warning
 
 
+@needs_ssh
+@pytest.mark.parametrize("verb", ["kill", "stop"])
+def test_the_removal_of_a_drone_on_another_host_tells_of_its_programs(shop, verb):
+    with on_host(shop) as (_, options):
+        shop.start(*options)
+        shop.deploy(0)
+        errors = shop.begin(f"launcher {verb} d1 && launcher remove --force d1").communicate(timeout=PATIENCE_S)[1]
+        assert ("its programs may still run" in errors) == is_alive(shop.pid) == (verb == "kill"), errors
+
+
 @pytest.mark.parametrize("option", ["--data-dir ", "--data="])
 def test_a_drone_with_its_own_directory_is_named(shop, option):
     shop.start("--bin", f"d1={V1_8_2.program()}", "--drone-args", f"--allow exec {option}{shop.folder}/drone")
