@@ -132,6 +132,10 @@ static void find_bounds(struct search *search)
     search->begin = search->predecessor ? search->predecessor + 1 : search->story->items;
     while (search->begin < chain[0] && !is_of_candidacy(election, search->begin))
         search->begin++;
+    /* The user can start this election while the previous one is still undecided. */
+    for (const struct hive_event *event = search->story->items; event < search->begin; event++)
+        if (story_is_time_out(event) && has_own_term(election, event))
+            search->begin = event;
     if (search->predecessor && !story_follows_removal(search->begin)) {
         const struct hive_event *loss = loss_of_predecessor(search, search->begin + 1);
         if (loss)
@@ -410,7 +414,9 @@ static void set_scenes(const struct search *search)
         scene_apply(&election->lanes, event, &scene);
     }
     election->old_leader = scene.leaders;
-    const struct hive_event *step_down = search->step_down;
+    const struct hive_event *step_down = search->step_down, *late_win = search->predecessor;
+    if (late_win && late_win < search->begin)
+        late_win = NULL;
     for (int i = election->count; i-- > 0;) { /* a queen whose first step is its start is down until then */
         const struct election_step *step = &election->steps[i];
         if (step->kind == ELECTION_FAULT && step->event->kind == HIVE_EVENT_RUN)
@@ -420,6 +426,10 @@ static void set_scenes(const struct search *search)
     }
     for (int i = 0; i < election->count; i++) {
         struct election_step *step = &election->steps[i];
+        if (late_win && late_win->time_us < step->time_us) {
+            scene.leaders = scene_lane(&election->lanes, late_win->node);
+            late_win = NULL;
+        }
         if (step_down && step_down->time_us < step->time_us && step->kind != ELECTION_HANDOVER) {
             scene.leaders &= ~scene_lane(&election->lanes, step_down->node);
             step_down = NULL; /* the same queen can win again */

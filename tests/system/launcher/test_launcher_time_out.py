@@ -102,6 +102,19 @@ def test_four_followers_split_the_votes_in_slow_motion(state):
     assert not FALSE_CAUSES.search(state.order("why"))
 
 
+@pytest.mark.elections
+def test_a_time_out_during_an_election_is_the_cause_of_the_next_one(state):
+    state.cluster(3, 0, "--election-timeout", "20s-30s")
+    old, (first, second), term = roles(state)
+    state.order("delay", first, "others", "1s")
+    state.order("delay", second, old, "1s")
+    state.order("time-out", first)
+    await_(lambda: health(state, second)["term"] > term, "the other follower has the request for its vote")
+    state.order("time-out", second)
+    await_leader_after(state, [second], term + 1)
+    assert f"{second} is timed out by the user" in picture(state, str(term + 2))[3]
+
+
 def test_a_time_out_needs_no_leader(state):
     state.cluster(3, 0, "--election-timeout", "20s-30s")
     old, (chosen, _), term = roles(state)
