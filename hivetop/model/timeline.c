@@ -116,13 +116,6 @@ static enum timeline_state state_of(enum hive_raft_state state)
                                           : TIMELINE_FOLLOWER;
 }
 
-static bool is_requested_candidacy(const struct hive_transition *transition)
-{
-    enum hive_reason reason = hive_reason_of(transition);
-    return transition->state == HIVE_RAFT_CANDIDATE &&
-           (reason == HIVE_REASON_TRANSFER || reason == HIVE_REASON_TIMED_OUT_BY_USER);
-}
-
 static void take_roles(struct timeline_row *row, const struct hive_health *health, int64_t clock_ms,
                        int64_t unix_ms)
 {
@@ -145,8 +138,10 @@ static void take_roles(struct timeline_row *row, const struct hive_health *healt
         enum timeline_state state =
             hive_health_is_pre_vote(health, i) ? TIMELINE_PRE_VOTE : state_of(transition->state);
         spans_add(&row->roles, transition->time_ms - clock_ms, state, transition->term);
-        if (state == TIMELINE_LEADER && i > 0 && is_requested_candidacy(&transition[-1]))
-            row->roles.items[row->roles.count - 1].is_requested = true;
+        struct span *role = &row->roles.items[row->roles.count - 1];
+        role->is_timed_out_by_user |= hive_reason_of(transition) == HIVE_REASON_TIMED_OUT_BY_USER;
+        if (state == TIMELINE_LEADER && i > 0 && hive_reason_of(&transition[-1]) == HIVE_REASON_TRANSFER)
+            role->is_handed_over = transition[-1].state == HIVE_RAFT_CANDIDATE;
     }
 }
 
@@ -397,6 +392,21 @@ bool timeline_has_win(const struct timeline *timeline, int64_t from_ms, int64_t 
     return win_ms && win_ms < before_ms;
 }
 
+/* Returns true if `win` has ended an election that the user has begun, also in a later round. */
+static bool follows_time_out(const struct timeline *timeline, const struct span *win)
+{
+    for (size_t i = 0; i < timeline->count; i++) {
+        const struct spans *roles = &timeline->rows[i].roles;
+        for (size_t j = 0; j < roles->count && roles->items[j].from_ms <= win->from_ms; j++) {
+            const struct span *role = &roles->items[j];
+            if (role->is_timed_out_by_user &&
+                (role->term == win->term || !timeline_has_win(timeline, role->from_ms, win->from_ms)))
+                return true;
+        }
+    }
+    return false;
+}
+
 int timeline_count_wins(const struct timeline *timeline, int64_t from_ms, int64_t until_ms)
 {
     int count = 0;
@@ -407,8 +417,8 @@ int timeline_count_wins(const struct timeline *timeline, int64_t from_ms, int64_
             continue;
         for (size_t j = 0; j < roles->count && roles->items[j].from_ms <= until_ms; j++) {
             const struct span *role = &roles->items[j];
-            count += role->state == TIMELINE_LEADER && !role->is_requested && role->from_ms >= from_ms &&
-                     role->from_ms >= presence->from_ms;
+            count += role->state == TIMELINE_LEADER && !role->is_handed_over && role->from_ms >= from_ms &&
+                     role->from_ms >= presence->from_ms && !follows_time_out(timeline, role);
         }
     }
     return count;

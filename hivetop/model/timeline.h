@@ -32,8 +32,10 @@ struct span {
     int64_t from_ms;
     uint64_t term;
     enum timeline_state state;
-    /* Of a leader: it was elected because its predecessor or the user has requested that. */
-    bool is_requested;
+    /* Of a leader: it was elected because its predecessor has requested that. */
+    bool is_handed_over;
+    /* Of a candidate: the user has timed it out. */
+    bool is_timed_out_by_user;
 };
 
 struct spans {

@@ -509,6 +509,18 @@ TEST(writes_do_not_work_while_leaders_keep_changing)
     assert_shows(scene, "DEGRADED  not all is well");
 }
 
+TEST(a_win_after_a_lost_time_out_is_no_sign_that_leaders_do_not_last)
+{
+    struct model *model = model_with_four_leaders(scene);
+    struct fixture_queen loser = follower;
+    loser.term = 7;
+    loser.is_timed_out = true;
+    loser.transitions[0] = (struct fixture_transition){3500, 3, HIVE_RAFT_CANDIDATE};
+    loser.transitions[1] = (struct fixture_transition){3400, 3, HIVE_RAFT_FOLLOWER};
+    fixture_answer_queen(model, 5, 5, 1, &loser);
+    assert_shows(scene, "WELL");
+}
+
 TEST(leaders_that_were_killed_are_no_sign_that_the_next_will_not_last)
 {
     struct model *model = model_with_four_leaders(scene);

@@ -77,6 +77,8 @@ struct fixture_queen {
     const char *voted_for;
     long pid; /* 0: that of the cluster file */
     struct fixture_transition transitions[8];
+    /* The user has caused the first of these transitions. */
+    bool is_timed_out;
     uint64_t started_at;
 };
 
@@ -163,6 +165,8 @@ static inline void fixture_answer_queen(struct model *model, int number, int que
             (struct hive_transition){.time_ms = FIXTURE_UNIX_MS - queen->transitions[i].before_ms + clock_ms,
                                      .term = queen->transitions[i].term,
                                      .state = queen->transitions[i].state};
+    if (queen->is_timed_out)
+        health.transitions[1].reason_code = HIVE_REASON_TIMED_OUT_BY_USER;
     for (int i = 1; i <= queens; i++) {
         if (i == number)
             continue;
