@@ -78,7 +78,7 @@ TEST(no_footer_has_more_than_ten_keys)
 TEST(the_first_page_of_the_help_ends_with_the_signs)
 {
     press(scene, "?");
-    assert_shows(scene, "then quit\n\n Signs\n");
+    assert_shows(scene, "then quit\n Signs\n");
     assert_shows(scene, "?  no answer\nPgDn shows more");
 }
 
