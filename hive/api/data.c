@@ -7,6 +7,7 @@
 #include "hive/encoding.h"
 #include "scheduler/controller.h"
 #include "scheduler/data_advice.h"
+#include "scheduler/data_holders.h"
 #include "state/bytes.h"
 #include "supervisor/terms.h"
 
@@ -55,10 +56,27 @@ static bool is_stranded(const struct scheduler *scheduler, const struct data_pla
            !fsm_data_is_busy(scheduler->fsm, place->data);
 }
 
+/* Adds whether the data is on hold and, on the leader, who holds it. */
+static void add_hold(cJSON *json, const struct node *node, const struct fsm_data *data)
+{
+    const struct answer_clock clock = answer_clock(node);
+    int64_t time_ms = clock.now_ms - clock.ahead_ms, idle_ms;
+    raft_term term;
+    bool is_held = fsm_data_is_held(data, time_ms);
+    cJSON_AddBoolToObject(json, "on_hold", is_held);
+    if (!is_held || !queen_is_leader(node->queen, &term))
+        return;
+    const char *holder = data_holders_find(controller_data_holders(node->controller), term, data,
+                                           data->held_until_ms - time_ms, &idle_ms);
+    if (holder) {
+        cJSON_AddStringToObject(json, "holder", holder);
+        cJSON_AddNumberToObject(json, "idle_ms", (double)idle_ms);
+    }
+}
+
 static cJSON *describe(const struct node *node, const struct fsm *fsm, const struct fsm_data *data)
 {
     const struct scheduler *scheduler = controller_scheduler(node->controller);
-    const struct answer_clock clock = answer_clock(node);
     struct data_place place = {.condition = DATA_UNKNOWN};
     struct fsm_task task;
     char id[HIVE_ID_BYTES] = "";
@@ -70,14 +88,7 @@ static cJSON *describe(const struct node *node, const struct fsm *fsm, const str
     add_text_or_null(json, "task", id);
     cJSON_AddBoolToObject(json, "deleting", data->is_deleting);
     cJSON_AddBoolToObject(json, "busy", fsm_data_is_busy(fsm, data));
-    int64_t time_ms = clock.now_ms - clock.ahead_ms;
-    bool is_held = fsm_data_is_held(data, time_ms);
-    cJSON_AddBoolToObject(json, "on_hold", is_held);
-    if (is_held)
-        cJSON_AddNumberToObject(json, "hold_ms", (double)(data->held_until_ms - time_ms));
-    if (is_held && place.drone)
-        cJSON_AddNumberToObject(json, "idle_ms",
-                                (double)(hive_clock_monotonic_ms() - place.drone->advanced_ms));
+    add_hold(json, node, data);
     if (place.data && is_stranded(scheduler, &place))
         cJSON_AddTrueToObject(json, "stranded");
     cJSON_AddNumberToObject(json, "created_index", (double)data->created_index);
@@ -196,7 +207,7 @@ bool data_read_name(struct hive_request *request, struct fsm_bytes *name)
     return false;
 }
 
-void data_answer_document(struct hive_request *request, const struct fsm *fsm, uint32_t previous_hold_ms)
+void data_answer_document(struct hive_request *request, const struct fsm *fsm)
 {
     struct fsm_data_owner owner;
     struct fsm_bytes name;
@@ -204,20 +215,16 @@ void data_answer_document(struct hive_request *request, const struct fsm *fsm, u
         return;
     unsigned owners = fsm_data_resolve(fsm, name, &owner);
     const struct fsm_data *data = owners == 1 ? fsm_data_find(fsm, &owner) : NULL;
-    if (!data) {
+    if (data)
+        answer_document(request, describe(hive_request_context(request), fsm, data));
+    else
         data_answer_unresolved(request, owners);
-        return;
-    }
-    cJSON *json = describe(hive_request_context(request), fsm, data);
-    if (previous_hold_ms)
-        cJSON_AddNumberToObject(json, "previous_hold_ms", previous_hold_ms);
-    answer_document(request, json);
 }
 
 static void on_get(const struct queen_answer *answer, void *request)
 {
     if (!answer_unless_done(request, answer))
-        data_answer_document(request, answer->fsm, 0);
+        data_answer_document(request, answer->fsm);
 }
 
 void handle_get_data(struct hive_request *request, void *context)

@@ -10,8 +10,7 @@ bool data_read_name(struct hive_request *request, struct fsm_bytes *name);
 /* Answers 409 if the name in the path means the data of several `owners`, and otherwise 404 for no such
  * data. */
 void data_answer_unresolved(struct hive_request *request, unsigned owners);
-/* Answers with the JSON document of the data that the path names, or with an error if it names none.
- * `previous_hold_ms` is the time that was left of a hold which the request has replaced, or 0. */
-void data_answer_document(struct hive_request *request, const struct fsm *fsm, uint32_t previous_hold_ms);
+/* Answers with the JSON document of the data that the path names, or with an error if it names none. */
+void data_answer_document(struct hive_request *request, const struct fsm *fsm);
 
 #endif

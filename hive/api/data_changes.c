@@ -5,7 +5,10 @@
 #include "api/data.h"
 #include "api/drone_tasks.h"
 #include "api/routes.h"
+#include "hive/encoding.h"
+#include "hive/memory.h"
 #include "scheduler/controller.h"
+#include "scheduler/data_holders.h"
 #include "scheduler/data_places.h"
 #include "state/bytes.h"
 #include "supervisor/terms.h"
@@ -34,8 +37,7 @@ static void on_changed(const struct queen_answer *answer, void *context)
     else if (result->status != FSM_OK)
         hive_request_reply_problem(request, 409, "conflict", "%s", explain_conflict(result->type));
     else if (result->type != FSM_DATA_DELETE && result->type != FSM_DATA_ABANDON)
-        data_answer_document(request, queen_state(node->queen),
-                             result->type == FSM_DATA_HOLD ? result->held_ms : 0);
+        data_answer_document(request, queen_state(node->queen));
     else
         answer_json(request, 200, "{\"result\":\"OK\"}");
 }
@@ -114,6 +116,30 @@ static bool read_change(struct hive_request *request, const struct hive_json_fie
     return data_read_name(request, &command->key);
 }
 
+/* A request for a hold that has been proposed. */
+struct proposed_hold {
+    struct hive_request *request;
+    struct fsm_data_owner owner;
+    struct data_holder_request holder;
+};
+
+/* Holders are recorded in the order of the log, which thus decides between two requests at once. */
+static void on_held(const struct queen_answer *answer, void *context)
+{
+    struct proposed_hold *hold = context;
+    const struct node *node = hive_request_context(hold->request);
+    raft_term term;
+    if (answer->outcome == QUEEN_DONE && answer->result->status == FSM_OK &&
+        queen_is_leader(node->queen, &term)) {
+        const struct fsm *fsm = queen_state(node->queen);
+        const struct fsm_data *data = fsm_data_find(fsm, &hold->owner);
+        if (data)
+            data_holders_note(controller_data_holders(node->controller), fsm, term, data, &hold->holder);
+    }
+    on_changed(answer, hold->request);
+    free(hold);
+}
+
 void handle_hold_data(struct hive_request *request, void *context)
 {
     const struct node *node = context;
@@ -125,18 +151,27 @@ void handle_hold_data(struct hive_request *request, void *context)
         return;
     const struct scheduler *scheduler = controller_scheduler(node->controller);
     const char *target = hive_request_query(request, "to");
-    struct fsm_data_owner owner;
+    const char *holder = hive_request_query(request, "holder");
     char key[FSM_FULL_NAME_BYTES];
+    if (holder && !hive_is_name(holder)) {
+        hive_request_reply_problem(request, 400, "bad-request", "holder must be a name, such as backup-1");
+        return;
+    }
     if (scheduler && target && !drone_health_find(scheduler->health, target)) {
         hive_request_reply_problem(request, 404, "not-found", "the target of the move is lost");
         return;
     }
-    if (scheduler && fsm_data_resolve(scheduler->fsm, command.key, &owner) == 1) {
-        controller_data_held(node->controller, fsm_data_find(scheduler->fsm, &owner), target, has_advanced);
-        fsm_data_key(scheduler->fsm, &owner, key); /* The log does not resolve the name of a renamed heir. */
+    struct proposed_hold *hold = hive_calloc(1, sizeof *hold);
+    hold->request = request;
+    hold->holder = (struct data_holder_request){.ttl_ms = command.ttl_ms, .has_advanced = has_advanced};
+    snprintf(hold->holder.name, sizeof hold->holder.name, "%s", holder ? holder : "");
+    const struct fsm *fsm = queen_state(node->queen);
+    if (fsm_data_resolve(fsm, command.key, &hold->owner) == 1 && scheduler) {
+        controller_data_held(node->controller, fsm_data_find(fsm, &hold->owner), target, has_advanced);
+        fsm_data_key(fsm, &hold->owner, key); /* The log does not resolve the name of a renamed heir. */
         command.key = fsm_bytes_of(key);
     }
-    queen_propose(node->queen, &command, on_changed, request);
+    queen_propose(node->queen, &command, on_held, hold);
 }
 
 /* ---- adoption ---- */

@@ -138,7 +138,7 @@ const struct api_document api_documents[] = {
     {"Data", .fields = "name text, application text|null, directory text, drone text, drone_name text, "
                        "drone_hostname text, task text|null, deleting flag, generation int, condition text, "
                        "copy_generation? int, bytes int|null, used_at_ms? int, busy flag, "
-                       "on_hold flag, hold_ms? int, idle_ms? int, previous_hold_ms? int, "
+                       "on_hold flag, holder? text, idle_ms? int, "
                        "stranded? flag, created_index int, inherited? flag, copied_for? text"},
     {"OtherCopy", .fields = "name text, application text|null, directory text, drone text, drone_name text, "
                             "drone_hostname text, generation int, copy_generation? int, condition text, "
@@ -465,9 +465,8 @@ const struct api_meaning api_meanings[] = {
     {"awaited_drone", "A drone of the backup that is not back, so no new data is created yet"},
     {"inherited", "The application `heir` would get a copy of this data"},
     {"on_hold", "Nothing starts on this data for now"},
-    {"hold_ms", "The time that is left of the hold"},
-    {"idle_ms", "During a hold: the time since a copy of data on this drone last advanced"},
-    {"previous_hold_ms", "The time that was left of the hold which this request has replaced"},
+    {"Data.holder", "The client whose turn it is; \"unknown\" after an election, until the hold is renewed"},
+    {"idle_ms", "The time for which the holder has renewed its hold without progress"},
     {"offset", "Of the data in the snapshot"},
     {"oldest", "The index of the oldest change that is known"},
     {"op", "What is done with the key"},
@@ -629,6 +628,7 @@ const struct api_parameter api_parameters[] = {
     {"name", "query", "text", "Only tasks with this name: NAME or APPLICATION/NAME"},
     {"port", "query", "text", "Only ports with this name"},
     {"progress", "query", "int", "1: the client has copied more since its last request"},
+    {"holder", "query", "text", "A unique name of the client: commands that copy this data wait for it"},
     {"stderr", "query", "int", "1: read the standard error of a program with `pipe`"},
     {"hold", "query", "int", "1: for 30 s, block the program rather than drop output after `from`"},
     {"state", "query", "text", "Only tasks in this state"},
@@ -784,7 +784,7 @@ const struct api_operation api_operations[] = {
     {OPERATION(delete_data), .parameters = "abandon cluster term generation " WRITE, .answer = "Done",
      .problems = "404 409 " WRITE_PROBLEMS},
     {OPERATION(get_data), .parameters = READ, .answer = "Data", .problems = "404 409 " READ_PROBLEMS},
-    {OPERATION(hold_data), .parameters = "to.drone progress", .body = "Hold", .answer = "Data",
+    {OPERATION(hold_data), .parameters = "to.drone progress holder", .body = "Hold", .answer = "Data",
      .problems = "404 409 " WRITE_PROBLEMS},
     {OPERATION(adopt_data), .body = "Adoption", .answer = "Data", .problems = "404 409 " WRITE_PROBLEMS},
     {OPERATION(list_copies), .parameters = "after", .answer = "CopyPage", .problems = ""},

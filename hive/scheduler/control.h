@@ -8,6 +8,7 @@
 
 #include "hive/http_client.h"
 #include "scheduler/controller.h"
+#include "scheduler/data_holders.h"
 #include "scheduler/drone_health.h"
 #include "scheduler/publisher.h"
 #include "scheduler/scheduler.h"
@@ -71,6 +72,7 @@ struct controller {
     int64_t due_ms;   /* when the timer expires, or INT64_MAX if it is not set */
     struct drone_health drone_health;
     struct scheduler scheduler;
+    struct data_holders data_holders;
     struct publisher *publisher;
     /* The number of the first task that the scheduler must still load before any other work, or 0. */
     uint64_t load_from;

@@ -554,6 +554,7 @@ void controller_destroy(struct controller *controller)
     scheduler_clear(&controller->scheduler);
     publisher_destroy(controller->publisher);
     drone_health_clear(&controller->drone_health);
+    data_holders_clear(&controller->data_holders);
     decisions_finish(&controller->decisions);
     free(controller);
 }
@@ -624,6 +625,11 @@ void controller_data_held(struct controller *controller, const struct fsm_data *
     struct live_drone *drone = data ? drone_health_find(&controller->drone_health, data->drone) : NULL;
     if (drone && has_advanced)
         drone->advanced_ms = hive_clock_monotonic_ms();
+}
+
+struct data_holders *controller_data_holders(struct controller *controller)
+{
+    return &controller->data_holders;
 }
 
 int64_t controller_lost_ms(struct controller *controller)

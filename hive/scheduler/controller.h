@@ -15,6 +15,7 @@
 #include "story/decisions.h"
 
 struct controller;
+struct data_holders;
 struct hive_usage;
 
 struct controller_config {
@@ -76,6 +77,9 @@ void controller_task_changed(struct controller *controller, const char *address,
 /* A client holds this data (or NULL), perhaps for a move, and may have copied more. Only the word for it depends on that. */
 void controller_data_held(struct controller *controller, const struct fsm_data *data, bool is_move,
                           bool has_advanced);
+
+/* For the functions of data_holders.h. */
+struct data_holders *controller_data_holders(struct controller *controller);
 
 /* See publisher_check; for a new or changed task. 0 on a follower. */
 int controller_check_publish(struct controller *controller, const struct fsm_command *command,

@@ -227,7 +227,6 @@ struct fsm_result {
         uint32_t released; /* TASK_RELEASE: the number of tasks */
         uint32_t revision; /* TASK_CHANGE, TASK_RESTART, SERVICE_ROLLBACK of a service, from format 4 on */
         uint32_t owners;   /* DATA_ (NOT_FOUND): how many the name can mean; see fsm_data_resolve */
-        uint32_t held_ms;  /* DATA_HOLD (OK): the time that was left of the previous hold */
         uint32_t stored;   /* any of them, as it is kept for an idempotency key */
     };
     /* TXN: for fsm_txn_each. KV_DELETE_PREFIX, for fsm_keys_next: the locks that were spared, then the key

@@ -266,8 +266,6 @@ void data_hold(struct fsm *fsm, uint64_t index, const struct fsm_command *comman
     struct task_row *program = find_program(fsm, &data);
     if (command->ttl_ms && program && program->task.restart == FSM_RESTART_ALWAYS) /* a job may finish */
         evict(fsm, program, result);
-    if (fsm_data_is_held(&data, command->time_ms))
-        result->held_ms = (uint32_t)(data.held_until_ms - command->time_ms);
     data.held_until_ms = command->ttl_ms ? command->time_ms + command->ttl_ms : 0;
     data_put(fsm, &data);
 }

@@ -1,10 +1,10 @@
 /* Every start raises the generation of data. So if a request with the generation of the hold succeeds, the
  * files have not been used since, even if the hold has expired in between.
  *
- * Commands that copy the same data take turns. A command requests the hold only when it sees no other
- * command's hold. If two commands do so at once, the log puts their requests in order, and the answer to the
- * second request reports the hold of the first. That request has only renewed the hold, and its command waits
- * again. So the leader keeps no queue, and an election changes nothing. */
+ * Commands that copy the same data take turns. A command names itself as the holder in its requests, and
+ * requests the hold only when the leader reports no other holder. If two commands do so at once, the answer
+ * to the second request names the first command, and the second command waits again. A hold without a holder
+ * is not awaited: it may belong to the script that runs this command. */
 #include "cli/tasks/data_hold.h"
 
 #include <assert.h>
@@ -22,7 +22,8 @@
 #include "hive/terminal.h"
 #include "reports/data_copy.h"
 
-#define HOLD_MS         15000
+#define HOLD_MS         DATA_COMMAND_HOLD_MS
+#define HOLDER_DIGITS   16
 #define RENEW_MS        1000
 #define POLL_MS         25
 #define TURN_POLL_MS    200
@@ -45,9 +46,8 @@ const struct hive_json_field data_record_fields[] = {
     {"created_index", HIVE_JSON_NUMBER, AT(created_index)},
     {"busy", HIVE_JSON_FLAG, AT(is_busy)},
     {"on_hold", HIVE_JSON_FLAG, AT(is_on_hold)},
-    {"hold_ms", HIVE_JSON_NUMBER, AT(hold_ms)},
+    {"holder", HIVE_JSON_TEXT, AT(holder)},
     {"idle_ms", HIVE_JSON_NUMBER, AT(idle_ms)},
-    {"previous_hold_ms", HIVE_JSON_NUMBER, AT(previous_hold_ms)},
     {"stranded", HIVE_JSON_FLAG, AT(is_stranded)},
     {0},
 };
@@ -141,35 +141,23 @@ enum hive_exit data_hold_await_confirmed(struct data_hold *hold)
 
 /* ---- holding ---- */
 
-/* Returns true if a hold with this time left belongs to a command that may still be copying. A longer hold is
- * a script's own, under which the script may run this command. A hold that is about to expire belongs to a
- * command that was killed, and is taken over so that the instance does not start only to be stopped. */
-static bool is_of_command(int64_t left_ms)
+/* Returns true if the leader's last answer names a holder other than this command. */
+static bool is_taken(const struct data_hold *hold)
 {
-    return left_ms > RENEW_MS && left_ms <= HOLD_MS;
-}
-
-/* Returns true if another command holds the data. If the leader is too old to report the time that is left,
- * every hold counts. */
-static bool is_taken(const struct data_record *record)
-{
-    return record->is_on_hold && (!record->hold_ms || is_of_command(record->hold_ms));
+    return *hold->record.holder && strcmp(hold->record.holder, hold->holder) != 0;
 }
 
 enum hive_exit data_hold_await_other(struct data_hold *hold, int64_t *end_ms)
 {
     const struct data_record *record = &hold->record;
     enum hive_exit status = HIVE_EXIT_OK;
-    for (int64_t since_ms = hive_clock_monotonic_ms(); !status && is_taken(record);) {
-        int64_t now_ms = hive_clock_monotonic_ms();
+    for (int64_t excused_ms = record->idle_ms; !status && is_taken(hold);) {
         if (!hold->has_waited && !hold->cli->quiet)
             cli_notice("waiting for another command that saves or moves %s", record->name);
         hold->has_waited = true;
-        if (record->is_busy) /* the copy cannot begin before the program has ended */
-            since_ms = now_ms;
-        /* Progress is reported with each renewal, so only the time up to the last renewal counts. */
-        int64_t stalled_ms = MIN(record->idle_ms, now_ms - since_ms) - (HOLD_MS - record->hold_ms);
-        if (stalled_ms > hold->cli->timeout_ms + RENEW_MS) {
+        /* The time before this wait does not count, and the copy cannot begin until the program has ended. */
+        excused_ms = record->is_busy ? record->idle_ms : MIN(excused_ms, record->idle_ms);
+        if (record->idle_ms - excused_ms > hold->cli->timeout_ms + RENEW_MS) {
             hive_error_set(&hold->error, -ETIMEDOUT,
                            "another command holds %s, and has reported no progress within --timeout: "
                            "repeat this command when that one has ended",
@@ -180,7 +168,7 @@ enum hive_exit data_hold_await_other(struct data_hold *hold, int64_t *end_ms)
         if (!status)
             status = data_hold_look_up(hold);
         if (end_ms)
-            *end_ms = hive_clock_monotonic_ms() + record->hold_ms + hold->cli->timeout_ms;
+            *end_ms = hive_clock_monotonic_ms() + hold->cli->timeout_ms;
     }
     return status;
 }
@@ -191,8 +179,9 @@ static enum hive_exit request_hold(struct data_hold *hold, const char *body, boo
                                    struct data_record *record, struct hive_error *error)
 {
     const char *end = atomic_exchange(&hold->has_advanced, false) ? "&progress=1" : "";
-    char *action = hold->target && !is_release ? cli_path("/hold?to=", hold->target, end)
-                                               : hive_format("/hold%s", *end ? "?progress=1" : "");
+    char *target = hold->target && !is_release ? cli_path("&to=", hold->target, "") : NULL;
+    char *action = hive_format("/hold?holder=%s%s%s", hold->holder, target ? target : "", end);
+    free(target);
     enum hive_exit status = request(hold, action, body, record, error);
     free(action);
     return status;
@@ -235,7 +224,7 @@ enum hive_exit data_hold_take(struct data_hold *hold)
     char *body = hive_format("{\"ttl_ms\":%d}", HOLD_MS);
     enum hive_exit status = request_hold(hold, body, false, &hold->record, &hold->error);
     free(body);
-    if (status || is_of_command(hold->record.previous_hold_ms))
+    if (status || is_taken(hold))
         return status;
     hold->generation = hold->record.generation;
     if (pthread_create(&hold->renewer, NULL, renew, hold))
@@ -397,7 +386,7 @@ static enum hive_exit let_instance_start(struct data_hold *hold)
 enum hive_exit data_hold_await_turn(struct data_hold *hold)
 {
     enum hive_exit status = await_condition(hold, false);
-    while (!status && is_taken(&hold->record)) {
+    while (!status && is_taken(hold)) {
         status = data_hold_await_other(hold, NULL);
         if (!status)
             status = let_instance_start(hold);
@@ -412,6 +401,9 @@ enum hive_exit data_hold_await_turn(struct data_hold *hold)
 void data_hold_init(struct data_hold *hold, const struct cli *cli, const char *name)
 {
     *hold = (struct data_hold){.cli = cli, .name = name, .signals = cli_open_signals(), .has_advanced = true};
+    char digits[HOLDER_DIGITS + 1];
+    hive_random_hex(digits, HOLDER_DIGITS);
+    snprintf(hold->holder, sizeof hold->holder, "hive-%s", digits);
     signal(SIGPIPE, SIG_IGN); /* a closed pipe must not leave the instance stopped */
 }
 

@@ -24,11 +24,10 @@ struct data_record {
     /* The Unix time of the last use, or 0 if that is unknown. */
     int64_t used_at_ms;
     bool is_busy, is_on_hold, is_stranded;
-    /* The time that is left of the hold, and the time since a copy of data on this drone last advanced. Both
-     * are 0 if the leader does not report them. */
-    int64_t hold_ms, idle_ms;
-    /* In the answer to a request for a hold, the time that was left of the previous hold. */
-    int64_t previous_hold_ms;
+    /* The client whose turn it is, and for how long it has renewed its hold without progress. The name is
+     * empty if the hold has no holder, or if the leader is too old to report one. */
+    char holder[HIVE_NAME_BYTES];
+    int64_t idle_ms;
 };
 extern const struct hive_json_field data_record_fields[];
 
@@ -52,6 +51,8 @@ struct data_hold {
     /* True if the switch only puts an original back, and does not choose it over its heir. */
     bool keeps_heir;
 
+    /* The name under which this command holds data. */
+    char holder[HIVE_NAME_BYTES];
     /* True if the user has been informed that this command waits for another one. */
     bool has_waited;
 
@@ -82,7 +83,7 @@ enum hive_exit data_hold_look_up(struct data_hold *hold);
 enum hive_exit data_hold_await_confirmed(struct data_hold *hold);
 
 /* Waits while another command holds the data, if `hold->record` shows such a hold. The deadline `*end_ms`,
- * which may be NULL, is then set to --timeout after the end of that hold. Fails if the other command's copy
+ * which may be NULL, is then set to --timeout after the end of that wait. Fails if the other command's copy
  * does not advance for --timeout. */
 enum hive_exit data_hold_await_other(struct data_hold *hold, int64_t *end_ms);
 /* Waits until no other command holds the data, and the leader sees its current copy. After a wait for another

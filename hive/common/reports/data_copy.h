@@ -114,4 +114,7 @@ bool data_mark_fits(const struct data_mark *mark, const struct data_copy *found)
  * that generation and no flaw. `found` is NULL if the drone has no copy. */
 bool data_copy_admits(const struct data_copy *found, uint64_t generation);
 
+/* The time for which a command that copies data requests its hold, and each renewal. */
+#define DATA_COMMAND_HOLD_MS 15000
+
 #endif

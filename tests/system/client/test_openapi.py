@@ -194,7 +194,7 @@ def copies_of_data(api, queen, drone):
     data = api.call(queen, "POST", "/data/db.1/hold", {"ttl_ms": 60000}).json()
     api.call(queen, "GET", f"/tasks/{data['task']}")
     api.call(queen, "GET", "/tasks?name=shop/db")
-    api.call(queen, "POST", "/data/db.1/hold", {"ttl_ms": 60000, "generation": data["generation"]})
+    api.call(queen, "POST", "/data/db.1/hold?holder=script", {"ttl_ms": 60000, "generation": data["generation"]})
     await_(lambda: not api.call(queen, "GET", "/data/db.1").json()["busy"], "its instance has stopped")
     api.call(queen, "POST", "/data/confirm")
     report = {"application": "shop", "phase": "done", "names": ["db"], "jobs": ["db"], "prunes": False, "changed": True,

@@ -162,7 +162,7 @@ def test_two_backups_at_once_both_succeed(shop):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("kinds", [*PAIRS, ("save",) * 4, ("move", "backup", "move", "save")], ids="-".join)
+@pytest.mark.parametrize("kinds", [*PAIRS, ("save",) * 4, ("backup",) * 3, ("move", "backup", "move", "save")], ids="-".join)
 def test_commands_that_begin_together_all_succeed(shop, kinds):
     dice = random.Random("".join(kinds))
     for longest_gap_s in (0, 0.3):
@@ -245,30 +245,90 @@ def test_a_second_backup_into_the_same_folder_is_refused(shop):
     shop.check(earlier)
 
 
-@pytest.mark.parametrize("release", [V1_8_3, None], ids=["1.8.3", "current"])
-def test_a_script_saves_data_under_its_own_hold(shop, release):
-    assert shop.cluster.request("POST", "/data/db.1/hold", {"ttl_ms": 600_000}).status == 200
-    await_(lambda: not shop.data()["busy"], "the instance has ended")
-    shop.check(Command(shop, "save", program=release.program() if release else HIVE))
+def release_of(is_old):
+    return V1_8_3.program() if is_old else HIVE
+
+
+@pytest.mark.parametrize("old", ["none", *(pytest.param(old, marks=pytest.mark.slow) for old in ("client", "cluster", "client+cluster"))])
+@pytest.mark.parametrize("ttl_ms", [10_000, 600_000])
+def test_a_script_copies_data_under_a_hold_that_it_renews(open_shop, old, ttl_ms):
+    shop = open_shop(program=release_of("cluster" in old))
+
+    def hold(ttl_ms):
+        assert shop.cluster.request("POST", "/data/db.1/hold", {"ttl_ms": ttl_ms}).status == 200
+
+    for kind in ("save", "backup"):
+        await_(lambda: shop.journal("db")[-1].startswith("start"), "the service runs")
+        await_(lambda: hold(ttl_ms) or not shop.data()["busy"], "the instance has ended")
+        command = Command(shop, kind, program=release_of("client" in old))
+        await_(lambda command=command: hold(ttl_ms) or command.process.poll() is not None, "the command ends", 2 * PATIENCE_S)
+        hold(0)
+        command.check()
+        assert WAITING not in command.printed.read_text()
+    shop.check()
+
+
+def test_the_first_holder_stays_until_the_hold_is_released(shop):
+    def hold(query, ttl_ms=600_000):
+        return shop.cluster.request("POST", f"/data/db.1/hold{query}", {"ttl_ms": ttl_ms})
+
+    holders = [hold(query).json().get("holder") for query in ("", "?holder=a", "?holder=b", "", "?holder=a")]
+    assert holders == [None, "a", "a", "a", "a"]
+    assert "holder" not in hold("", 0).json() and hold("?holder=b").json()["holder"] == "b"
+    assert hold("?holder=").status == 400
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("old", ["client", "cluster"])
-@pytest.mark.parametrize("first, second", [("backup", "backup"), ("save", "move"), ("move", "save")])
-def test_a_command_also_waits_with_an_earlier_release(open_shop, old, first, second):
-    shop = open_shop(program=V1_8_3.program() if old == "cluster" else HIVE)
-    earlier = shop.begin_copying(shop.slow, first, program=V1_8_3.program() if old == "client" else HIVE)
-    later = Command(shop, second)
+def test_a_new_leader_lets_no_command_pass_before_the_holder_has_renewed(open_shop):
+    shop = open_shop(queens=3)
+    earlier = shop.begin_copying(shop.slow, "save")
+    earlier.process.send_signal(signal.SIGSTOP)
+    shop.cluster.await_leader().restart()
+    later = Command(shop, "save")
     later.await_waiting()
+    earlier.process.send_signal(signal.SIGCONT)
     shop.slow.unlink()
     shop.check(earlier, later)
 
 
 @pytest.mark.slow
-def test_a_client_that_does_not_wait_spoils_no_archive(shop):
-    """The client of 1.8.3 copies at the same time. The command that ends first lets the instance start, so the other one may fail."""
-    earlier = shop.begin_copying(shop.slow, "save")
-    later = shop.begin_copying(shop.slow, "save", program=V1_8_3.program())
+def test_progress_with_other_data_on_the_drone_does_not_prolong_the_wait(shop):
+    earlier = shop.begin_copying(shop.stuck, "save")
+    later = Command(shop, "save", f"--timeout={2 * SLOWNESS}s")
+
+    def report_progress():
+        assert shop.cluster.request("POST", "/data/store.1/hold?progress=1", {"ttl_ms": 0}).status == 200
+
+    await_(lambda: report_progress() or later.process.poll() is not None, "the wait ends")
+    assert later.status() == 6
+    shop.stuck.unlink()
+    shop.check(earlier)
+
+
+@pytest.mark.slow
+def test_a_restore_fails_the_backup_that_copies_but_not_the_one_that_waits(shop):
+    saved = Command(shop, "save")
+    shop.check(saved)
+    copying, waiting = shop.begin_copying(shop.slow, "backup"), Command(shop, "backup")
+    waiting.await_waiting()
+    with tarfile.open(saved.output) as archive:
+        restored = archive.extractfile("./rows").read().decode().splitlines()
+    runs = len(shop.journal("db"))
+    do(shop.cluster, "data", "restore", "db.1", str(saved.output))
+    shop.slow.unlink()
+    assert copying.status() == 6 and not list(copying.output.glob("0*/contents.json")), copying.printed.read_text()
+    assert waiting.status() == 0, waiting.printed.read_text()
+    with tarfile.open(next(waiting.output.glob("0*/db.1.tar"))) as archive:
+        assert archive.extractfile("./rows").read().decode().splitlines() == restored + shop.journal("db")[runs:][:2]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("old", ["earlier", "later", "cluster"])
+def test_copies_that_cannot_take_turns_spoil_no_archive(open_shop, old):
+    """With 1.8.3, both commands copy at the same time. The one that ends first lets the instance start, so the other one may fail."""
+    shop = open_shop(program=release_of(old == "cluster"))
+    earlier = shop.begin_copying(shop.slow, "save", program=release_of(old == "earlier"))
+    later = shop.begin_copying(shop.slow, "save", program=release_of(old == "later"))
     shop.slow.unlink()
     succeeded = [command for command in (earlier, later) if command.status() == 0]
     assert succeeded and all(command.output.exists() == (command in succeeded) for command in (earlier, later))
