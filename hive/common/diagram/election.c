@@ -83,10 +83,11 @@ static const struct hive_event *loss_of_predecessor(const struct search *search,
     return loss;
 }
 
-/* Returns the event in which the previous leader has stepped down, or NULL if there is none. */
-static const struct hive_event *end_of_leadership(const struct search *search)
+/* Returns the event in which the queen that was `elected` has stepped down, or NULL if there is none.
+ * `elected` may be NULL. */
+static const struct hive_event *end_of_leadership(const struct search *search,
+                                                  const struct hive_event *elected)
 {
-    const struct hive_event *elected = search->predecessor;
     for (const struct hive_event *event = elected; elected && event < story_end(search->story); event++) {
         if (strcmp(event->node, elected->node) != 0)
             continue;
@@ -415,6 +416,8 @@ static void set_scenes(const struct search *search)
     }
     election->old_leader = scene.leaders;
     const struct hive_event *step_down = search->step_down, *late_win = search->predecessor;
+    const struct hive_event *winner_end =
+        election->is_won ? end_of_leadership(search, search->outcome) : NULL;
     if (late_win && late_win < search->begin)
         late_win = NULL;
     for (int i = election->count; i-- > 0;) { /* a queen whose first step is its start is down until then */
@@ -434,6 +437,8 @@ static void set_scenes(const struct search *search)
             scene.leaders &= ~scene_lane(&election->lanes, step_down->node);
             step_down = NULL; /* the same queen can win again */
         }
+        if (winner_end && winner_end->time_us < step->time_us) /* an answer can come after that */
+            scene.leaders &= ~scene_lane(&election->lanes, winner_end->node);
         if (step->kind == ELECTION_LEADER) /* queens out of reach have followed the winner only later */
             step->reached &= ~scene_out_of_reach(&scene, step->candidate);
         if (step->kind == ELECTION_FAULT)
@@ -626,7 +631,7 @@ void election_find(struct election *election, const struct hive_story *story,
     /* Without a single vote, nothing shows that the present queens were the voters. */
     search.members.has_changed |= hive_reason_of(outcome) == HIVE_REASON_ELECTED_EARLIER;
     find_predecessor(&search);
-    search.step_down = end_of_leadership(&search);
+    search.step_down = end_of_leadership(&search, search.predecessor);
     /* The steps show who takes part, but they refer to lanes, and faults are steps only for queens with a
      * lane. So the search is repeated until it finds no new queen. */
     for (int lanes = -1; lanes < election->lanes.count;) {

@@ -623,3 +623,19 @@ TEST(an_address_has_the_name_of_its_time)
         assert_string_equal(event.peer, time_us < 40 ? "host:1,q2" : "host:1,q4");
     }
 }
+
+TEST(a_late_refusal_does_not_show_a_winner_that_has_stepped_down_as_a_leader)
+{
+    struct election election = {0};
+    begin();
+    ADD(0, 2, CANDIDATE, 0, 2);
+    ADD(1, 3, VOTED, 2, 2);
+    ADD(2, 2, LEADER, 0, 2);
+    ADD(3, 2, FOLLOWER, 0, 3);
+    add_for(HIVE_REASON_OLD_TERM, 4, 1, HIVE_EVENT_REFUSED, 2, 2);
+    find(&election, 3);
+    const struct election_step *last = &election.steps[election.count - 1];
+    assert_int_equal(last->kind, ELECTION_REFUSAL);
+    assert_false(last->scene.leaders & LANES_BIT(1));
+    election_finish(&election);
+}
