@@ -26,7 +26,12 @@ EXCEPTIONS = {
     "Extra arguments for queens": {"--read-lease", "--snapshot-entries"},
     "--drone-args": {"--allow"},
     "without --enable-faults": {"--enable-faults"},
+    "Queens with --read-lease refuse": {"--read-lease"},
+    "its drone had": {"--on-exit"},
     "of a queen's data directory": {"--token-file"},
+    # The launcher prints hive's warning about a slow stop, which names the options of a task.
+    "its stop_grace_period": {"--grace"},
+    "its stop_signal": {"--stop-signal"},
     # The launcher contains the search for a cluster, but prints a message of its own if that fails.
     "no cluster of 'launcher' is running": {"--connect"},
     "the queen that is a service here": {"--connect"},
