@@ -222,7 +222,8 @@ def test_a_wait_that_ends_without_a_leader_requests_no_history(shop):
         shop.run("launcher kill q1")
         (message,) = stop.stderr
     assert stop.returncode == 9 and "no leader answers" in message
-    os.kill(shop.pid, signal.SIGKILL)  # otherwise, the end of the cluster would wait for the save
+    shop.run("launcher kill d1")
+    os.killpg(shop.pid, signal.SIGKILL)  # otherwise, the end of the cluster would wait for the save
 
 
 def test_nothing_changes_for_a_task_without_data(shop):
