@@ -8,6 +8,7 @@ import itertools
 import os
 import pathlib
 import random
+import shlex
 import shutil
 import signal
 import subprocess
@@ -89,11 +90,12 @@ class Shop:
         tar, real = self.root / "bin" / "tar", shutil.which("tar")
         tar.parent.mkdir()
         (self.root / "throttle.py").write_text(THROTTLE)
+        libraries = shlex.quote(os.environ.get("LD_LIBRARY_PATH", ""))  # an unpacked Python needs them, and a drone does not pass them to tar
         tar.write_text(f"""#!/bin/sh
             case $* in *--create*) ;; *) exec {real} "$@" ;; esac
             touch {self.packing}
             while [ -e {self.stuck} ]; do sleep 0.05; done
-            {real} "$@" | {sys.executable} -IS {self.root}/throttle.py {self.slow}""")
+            {real} "$@" | LD_LIBRARY_PATH={libraries} {sys.executable} -IS {self.root}/throttle.py {self.slow}""")
         tar.chmod(0o755)
         cluster.environment = {**cluster.environment, "PATH": f"{tar.parent}:{os.environ['PATH']}"}
         start_drone(cluster, "--name=old")
