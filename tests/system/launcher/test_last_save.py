@@ -356,10 +356,11 @@ def test_a_drone_that_hangs_is_killed_without_its_programs(shop):
     shop.start()
     shop.deploy(10, 18)
     drone = shop.state.node("d1", "shop")["pid"]
-    with shop.begin("launcher stop"):
+    with shop.begin("launcher stop") as stop:
         shop.await_save()
         os.kill(drone, signal.SIGSTOP)
-    assert shop.has_saved()
+        errors = stop.communicate(timeout=3 * PATIENCE_S)[1]
+    assert stop.returncode == 0 and (shop.folder / "saved").exists(), errors
     for _ in range(2):
         assert "its stop took" in shop.history()
         shop.run("launcher stop")
