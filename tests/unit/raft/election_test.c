@@ -338,6 +338,27 @@ TEST(slow_disks_delay_an_election_but_do_not_prevent_it)
     }
 }
 
+/* Such a candidate would depose the leader, but could not store its own vote. */
+TEST(the_user_cannot_time_out_a_follower_while_its_disk_is_stalled)
+{
+    const struct raft_event by_user = {.type = RAFT_EVENT_TIME_OUT};
+    begin_timed(3, 1, 1500);
+    raft_id follower = leader() % 3 + 1;
+    raft_term term = term_of(follower);
+    hold_disk(follower);
+    propose(leader());
+    run(2000);
+    raft_network_step(network, follower, by_user);
+    assert_int_equal(node(follower)->status, RAFT_DISK_STALLED);
+    assert_int_equal(term_of(follower), term);
+
+    release_disk(follower);
+    settle();
+    raft_network_step(network, follower, by_user);
+    assert_int_equal(node(follower)->status, RAFT_OK);
+    assert_int_equal(term_of(follower), term + 1);
+}
+
 TEST(election_timeouts_are_drawn_anew_within_their_range)
 {
     int64_t least_ms = INT64_MAX, most_ms = 0;

@@ -97,6 +97,7 @@ TEST(a_queen_stops_at_a_committed_entry_of_an_unknown_format)
     vote.request_vote = (struct raft_request_vote){.last_log_index = 9, .last_log_term = 98};
     test_receive(&test, &vote);
     assert_int_equal(test.reply_outcome, QUEEN_DISCARDED);
+    assert_int_equal(replica_time_out(test.replica, test.now_ms), RAFT_STOPPED);
     test_advance(&test, 5000);
     replica_snapshot(test.replica, test.now_ms);
     assert_int_equal(test.writes, writes);
