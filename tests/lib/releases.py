@@ -92,6 +92,12 @@ V1_8_3 = Release((1, 8, 3), "384fe7b398cbe8913e9b919f3bd2fe7fbadb6bf7")
 RELEASES = [V0_3, V1_0, V1_1, V1_2, V1_3, V1_4, V1_5, V1_6, V1_7, V1_8, V1_8_1, V1_8_2, V1_8_3]
 
 
+def previous_release() -> Release:
+    """Returns the newest release before the version of this source tree."""
+    header = pathlib.Path(ROOT, "include", "hive", "version.h").read_text()
+    return max(release for release in RELEASES if f'HIVE_VERSION "{release}"' not in header)
+
+
 def build_all():
     for release in RELEASES:
         with contextlib.suppress(pytest.skip.Exception, AssertionError):  # the tests that need it report that
