@@ -454,7 +454,8 @@ static bool is_never_committed(const struct claim *claim)
     return state->commit < claim->numbers[0];
 }
 
-/* The queen that the sentence names as the cause was the last leader that hivetop can know of. */
+/* The queen that the sentence names as the cause was the last leader that hivetop can know of. With late
+ * votes, an earlier term can be won after the claim's term; that winner is no predecessor. */
 static bool has_succeeded(const struct claim *claim)
 {
     int64_t won_us;
@@ -462,7 +463,7 @@ static bool has_succeeded(const struct claim *claim)
         int winner = truth_winner(term, &won_us);
         if (winner == claim_queen(claim->names[1]))
             return is_elected(claim);
-        if (winner && claim_is_reported(claim, winner, won_us))
+        if (winner && won_us < claim->time_us && claim_is_reported(claim, winner, won_us))
             return false;
     }
     return false;
