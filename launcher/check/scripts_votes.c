@@ -2,7 +2,8 @@
 #include "check/moves.h"
 #include "check/scripts.h"
 
-#define CATCH_UP_TERMS 8
+#define CATCH_UP_TERMS  8
+#define WINNER_REQUESTS 4
 
 static uint64_t term_of(const struct trial *trial, int replica)
 {
@@ -117,16 +118,21 @@ static void write_and_read_at_rivals(struct trial *trial, unsigned pair)
 }
 
 /* Delivers the rival's kept vote request to the winner of the election, and only the reply back to the rival.
- * A message that also goes to `voter` is a heartbeat, which would depose the rival, so it is not
- * delivered. */
+ * A message that also goes to `voter` is a heartbeat, which would depose the rival, so it is not delivered.
+ * A heartbeat can hide the reply, and a busy winner can reply late, so the request is repeated. If no reply
+ * is seen at all, the winner has refused in silence. */
 static void ask_winner(struct trial *trial, int winner, int rival, unsigned voter)
 {
-    traffic_capture(trial, ONLY(winner), CAPTURE_ELECTION);
-    move_deliver_late(trial, ONLY(rival), ONLY(winner), "a vote request");
-    TRIAL_AWAIT(trial, traffic_has_captured(trial, ONLY(winner), ONLY(rival)), SETTLE_MS / 4);
-    bool is_reply = !traffic_has_captured(trial, ONLY(winner), voter);
-    traffic_keep(trial, ONLY(winner));
-    if (is_reply)
+    bool has_reply = false;
+    for (int i = 0; i < WINNER_REQUESTS && !has_reply; i++) {
+        traffic_capture(trial, ONLY(winner), CAPTURE_ELECTION);
+        move_deliver_late(trial, ONLY(rival), ONLY(winner), "a vote request");
+        TRIAL_AWAIT(trial, traffic_has_captured(trial, ONLY(winner), ONLY(rival)), SETTLE_MS / 4);
+        has_reply = traffic_has_captured(trial, ONLY(winner), ONLY(rival)) &&
+                    !traffic_has_captured(trial, ONLY(winner), voter);
+        traffic_keep(trial, ONLY(winner));
+    }
+    if (has_reply)
         move_deliver_late(trial, ONLY(winner), ONLY(rival), "the reply");
 }
 

@@ -84,6 +84,7 @@ STYLES = {
     "sessions": "a put is applied only if its serial number is the highest of its client so far",
     "pre-vote": "an election begins only if a majority without a leader would vote",
     "overtake": "just before it reads the first request of a candidate with an outdated log, a voter times out past that term",
+    "beat-first": "a leader sends a heartbeat just before it answers its first vote request",
     "re-elect": "a leader begins another election after each put",
     "fast": "all timers are four times as fast",
     "slow": "all timers are three times as slow",
@@ -200,6 +201,9 @@ class Raft:
                 self.stand()
 
     def on_request_vote(self, message):
+        if self.role == "leader" and "beat-first" in self.styles:
+            self.styles.remove("beat-first")
+            self.tick()
         is_free = self.voted_for in (None, message["src"]) or "vote-twice" in self.bugs
         granted = message["term"] == self.term and self.is_up_to_date(message) and is_free
         if granted:

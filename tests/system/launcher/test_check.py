@@ -133,6 +133,13 @@ def test_a_refusal_by_a_voter_that_was_a_candidate_twice_is_no_pass(state, scena
 
 
 @pytest.mark.slow
+def test_a_heartbeat_does_not_hide_the_second_vote_of_a_winner(state):
+    program = replica("win-frees-vote", "encode,beat-first")
+    runs = side_by_side(lambda _: check(state, program, "two-candidates"), range(5))
+    assert "broken" in [found["result"] for found in runs], runs
+
+
+@pytest.mark.slow
 def test_late_messages_test_nothing_if_their_leader_was_elected_again(state):
     found = check(state, replica(style="re-elect"), "late-message", "--timeout=1m")
     assert found["result"] == "not_tested", found
