@@ -19,13 +19,21 @@
 
 #define LOG_BYTES ((size_t)1024 * 1024) /* how much of the end of a log is searched for warnings */
 
+/* Publishes the warnings among the lines of `text`, which concern the node `name`. A cluster without a name
+ * deletes its data when it ends, so a save that is cut off then is no loss. */
+static void publish(struct nodes *nodes, const char *name, char *text)
+{
+    bool is_data_kept = nodes->cluster_file->keep || !nodes->is_ending;
+    warnings_publish(nodes->warnings, nodes->report, name, text, is_data_kept);
+}
+
 size_t stopper_check(struct nodes *nodes, size_t i)
 {
     const struct hive_cluster_file_node *node = &nodes->cluster_file->nodes[i];
     struct hive_buffer warnings = {0};
     size_t unfinished = programs_visit(node->data_directory, PROGRAMS_COUNT, &warnings).unfinished;
     if (warnings.size)
-        warnings_publish(nodes->warnings, nodes->report, node->name, warnings.data);
+        publish(nodes, node->name, warnings.data);
     hive_buffer_finish(&warnings);
     return unfinished;
 }
@@ -34,7 +42,7 @@ void stopper_copy_warnings(struct nodes *nodes, size_t i)
 {
     const struct hive_cluster_file_node *node = &nodes->cluster_file->nodes[i];
     char *log = hive_log_read_tail(node->log_path, nodes->items[i]->log_offset, LOG_BYTES, LOG_BYTES);
-    warnings_publish(nodes->warnings, nodes->report, node->name, log);
+    publish(nodes, node->name, log);
     free(log);
 }
 
@@ -46,7 +54,7 @@ static void warn_of_unknown(struct nodes *nodes, size_t i, const char *reason)
     char *warning = hive_format(WARNING_START "it is unknown whether the programs of %s have ended: %s",
                                 node->name, reason);
     if (node->exit_status && nodes->is_ready)
-        warnings_publish(nodes->warnings, nodes->report, node->name, warning);
+        publish(nodes, node->name, warning);
     free(warning);
 }
 

@@ -55,7 +55,7 @@ static void warn_of_stop(const char *directory, const char *id, const cJSON *sta
     bool is_instance = cJSON_IsTrue(hive_json_find(terms, "instance"));
 
     char *warning = slow_stop_warning(stop, name, id, is_instance ? service : "");
-    hive_buffer_format(warnings, WARNING_START "%s\n", warning);
+    hive_buffer_format(warnings, SAVE_WARNING_START "%s\n", warning);
     char *texts[] = {warning, service, full_name, name, data};
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
         free(texts[i]);

@@ -14,13 +14,36 @@ int warnings_create(void)
     return memfd_create(FILE_NAME, MFD_CLOEXEC);
 }
 
-void warnings_publish(int file, struct report *report, const char *node, char *text)
+/* Returns the rest of `line` if the line begins with `start`, and otherwise NULL. */
+static const char *text_after(const char *line, const char *start)
+{
+    return strncmp(line, start, strlen(start)) == 0 ? line + strlen(start) : NULL;
+}
+
+/* Reports a warning in the launcher's own output. If that output is redirected, the warning goes to standard
+ * error instead, so that a script which discards the events still shows the warning. */
+static void report_warning(struct report *report, const char *node, const char *warning)
+{
+    struct report errors;
+    report_open(&errors, stderr);
+    if (report->is_log)
+        report_event(report, REPORT_WAIT, node, "%s", warning); /* the line's level is "warning" */
+    else if (isatty(fileno(report->out)))
+        report_event(report, REPORT_BAD, node, "warning: %s", warning);
+    else
+        report_event(&errors, REPORT_BAD, node, "warning: %s", warning);
+}
+
+void warnings_publish(int file, struct report *report, const char *node, char *text, bool is_data_kept)
 {
     for (const char *line; (line = strsep(&text, "\n"));) {
-        if (strncmp(line, WARNING_START, strlen(WARNING_START)) != 0)
+        const char *warning = text_after(line, WARNING_START);
+        if (!warning && is_data_kept)
+            warning = text_after(line, SAVE_WARNING_START);
+        if (!warning)
             continue;
-        report_event(report, REPORT_BAD, node, "warning: %s", line + strlen(WARNING_START));
-        dprintf(file, "%s\n", line);
+        report_warning(report, node, warning);
+        dprintf(file, WARNING_START "%s\n", warning);
     }
 }
 

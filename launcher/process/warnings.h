@@ -11,13 +11,15 @@
 
 /* The beginning of each line that is a warning. No line that a node logs or a task prints begins like it. */
 #define WARNING_START "launcher: warning: "
+/* The same for a warning about a program's last save, which matters only if the data is kept. */
+#define SAVE_WARNING_START "launcher: warning about a save: "
 
 /* Creates the file in the launcher. Returns its descriptor, or -1, which warnings_publish accepts. */
 int warnings_create(void);
 
-/* Reports each warning among the lines of `text` as an event of `node`, and appends it to `file`. Changes
- * `text`, which may be NULL. */
-void warnings_publish(int file, struct report *report, const char *node, char *text);
+/* Reports each warning among the lines of `text` as an event of `node`, and appends it to `file`. Warnings
+ * about saves are left out unless `is_data_kept`. Changes `text`, which may be NULL. */
+void warnings_publish(int file, struct report *report, const char *node, char *text, bool is_data_kept);
 
 /* Opens the file of `launcher` at its present end. Returns a descriptor, or -1 if the launcher has no such
  * file, as with an older release. */

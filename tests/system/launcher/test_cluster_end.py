@@ -142,11 +142,24 @@ def test_a_second_request_kills_the_programs(shop, fate, place):
         assert not is_alive(shop.pid) and "is lost" in warning and "Raise" not in warning
 
 
-def test_a_cluster_without_a_name_ends_its_programs(shop):
+@pytest.mark.parametrize("command, is_data_kept", [("launcher stop", False), ("launcher kill all && launcher stop", False),
+                                                   ("launcher stop d1", True)])
+def test_a_cluster_without_a_name_ends_its_programs_and_warns_only_of_data_that_stays(shop, command, is_data_kept):
     shop.state.order(*shop.state.with_own_ports(SHAPE[2:]), "--detach")
     shop.deploy(600, 600)
-    (warning,) = finish(shop.begin("launcher kill all && launcher stop"))
-    assert not is_alive(shop.pid) and "grace period of 2 s" in warning
+    warnings = finish(shop.begin(command))
+    assert not is_alive(shop.pid) and os.path.exists(shop.state.path("hive-a")) == is_data_kept
+    assert len(warnings) == is_data_kept and all("grace period of 2 s" in line for line in warnings)
+
+
+def test_a_launcher_whose_output_is_discarded_still_warns(shop):
+    launcher = shop.begin(f"exec launcher {shlex.join(shop.state.with_own_ports(SHAPE))}")
+    try:
+        await_(lambda: shop.state.run("status", "--cluster", "shop").returncode == 0, "the cluster runs")
+        shop.deploy(*SAVES_S["too-long"])
+    finally:
+        launcher.terminate()
+    check_end(shop, finish(launcher), "too-long")
 
 
 # ---- what the launcher cannot know, or must leave alone ----
