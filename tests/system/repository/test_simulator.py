@@ -6,13 +6,15 @@ import os
 import subprocess
 
 import pytest
+from cluster import SLOWNESS
 
 SIMULATOR = os.path.join(os.environ["HIVE_BUILD"], "sim", "simulator")
 HAS_SANITIZER = os.path.basename(os.environ["HIVE_BUILD"]) in ("asan", "tsan")
 RUNS = 40 if HAS_SANITIZER else 150
+LIMIT_S = 110 * SLOWNESS
 
 
-def simulate(*options, limit_s=110):
+def simulate(*options, limit_s=LIMIT_S):
     return subprocess.run([SIMULATOR, *options], capture_output=True, text=True, timeout=limit_s, check=False)
 
 
@@ -66,7 +68,7 @@ def test_faults_can_be_left_out():
 
 def simulate_services(*options):
     program = os.path.join(os.path.dirname(SIMULATOR), "services")
-    done = subprocess.run([program, *options], capture_output=True, text=True, timeout=110, check=False)
+    done = subprocess.run([program, *options], capture_output=True, text=True, timeout=LIMIT_S, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
     return done.stdout
 
@@ -87,7 +89,7 @@ def test_a_run_of_services_is_the_same_when_it_is_repeated():
 
 def test_what_hivetop_shows_is_what_the_simulated_queens_did():
     program = os.path.join(os.path.dirname(SIMULATOR), "panels")
-    done = subprocess.run([program, "--runs", str(RUNS // 2)], capture_output=True, text=True, timeout=110, check=False)
+    done = subprocess.run([program, "--runs", str(RUNS // 2)], capture_output=True, text=True, timeout=LIMIT_S, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
     # The report lists the claims that were checked. If one of these is missing, its sentence has changed.
     for claim in ("it on disk", "commits its own entry", "has caught up with", "agree on the duration", "{ stops once",
