@@ -171,7 +171,7 @@ static void open_peers(struct node *node)
                                                     .snapshots = node->side.snapshots,
                                                     .owner = &owner,
                                                     .context = node,
-                                                    .timeout_ms = 5000,
+                                                    .timeout_ms = 15000,
                                                     .detects_leader_end = node->detects_leader_end});
     peers_set_members(node->peers, &members);
 }
