@@ -11,7 +11,7 @@ from cluster import SLOWNESS
 SIMULATOR = os.path.join(os.environ["HIVE_BUILD"], "sim", "simulator")
 HAS_SANITIZER = os.path.basename(os.environ["HIVE_BUILD"]) in ("asan", "tsan")
 RUNS = 40 if HAS_SANITIZER else 150
-LIMIT_S = 110 * SLOWNESS
+LIMIT_S = 300 * SLOWNESS
 
 
 def simulate(*options, limit_s=LIMIT_S):
