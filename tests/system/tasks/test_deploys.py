@@ -385,8 +385,11 @@ def test_a_worker_that_is_still_down_at_the_timeout_fails_the_deploy(shop, relea
 
 @pytest.mark.slow
 def test_an_attempt_that_is_too_young_at_the_timeout_is_no_recovery(shop):
-    """The attempt begins in the 34th second, and would have to last until the 50th."""
-    deploy = crash_worker_during_migration(shop, HIVE, "--timeout=44s")
+    """The attempt begins in the 38th second, and would have to last until the 58th. The attempt before it lasts 4 s, because
+    one that ends at once may never be reported as running."""
+    deploy = crash_worker_during_migration(shop, HIVE, "--timeout=48s")
+    await_pause(shop, 4)
+    (shop.folder / "slow").touch()
     await_pause(shop, 5)
     (shop.folder / "broken").unlink()
     shop.finish_migrations()
