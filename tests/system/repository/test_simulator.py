@@ -11,6 +11,7 @@ from cluster import SLOWNESS
 SIMULATOR = os.path.join(os.environ["HIVE_BUILD"], "sim", "simulator")
 HAS_SANITIZER = os.path.basename(os.environ["HIVE_BUILD"]) in ("asan", "tsan")
 RUNS = 40 if HAS_SANITIZER else 150
+PANEL_RUNS = 30 if HAS_SANITIZER else 75  # with fewer than 30, some claims never come up
 LIMIT_S = 300 * SLOWNESS
 
 
@@ -89,7 +90,7 @@ def test_a_run_of_services_is_the_same_when_it_is_repeated():
 
 def test_what_hivetop_shows_is_what_the_simulated_queens_did():
     program = os.path.join(os.path.dirname(SIMULATOR), "panels")
-    done = subprocess.run([program, "--runs", str(RUNS // 2)], capture_output=True, text=True, timeout=LIMIT_S, check=False)
+    done = subprocess.run([program, "--runs", str(PANEL_RUNS)], capture_output=True, text=True, timeout=LIMIT_S, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
     # The report lists the claims that were checked. If one of these is missing, its sentence has changed.
     for claim in ("it on disk", "commits its own entry", "has caught up with", "agree on the duration", "{ stops once",
