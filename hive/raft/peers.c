@@ -194,9 +194,16 @@ void raft_progress_reset(struct raft_progress *progress, raft_index next, int64_
         .next = next,
         .state = RAFT_PROGRESS_PROBE,
         .sent = progress->sent,
+        .answered = progress->sent,
         .forgotten = progress->sent,
         .last_ack_ms = now_ms,
     };
+}
+
+static uint64_t count_inflight(const struct raft_progress *progress)
+{
+    assert(progress->answered <= progress->sent);
+    return progress->sent - progress->answered;
 }
 
 bool raft_progress_can_send(const struct raft_progress *progress, size_t inflight_max)
@@ -205,9 +212,9 @@ bool raft_progress_can_send(const struct raft_progress *progress, size_t infligh
         return false;
     switch (progress->state) {
     case RAFT_PROGRESS_PROBE:
-        return progress->inflight == 0;
+        return count_inflight(progress) == 0;
     case RAFT_PROGRESS_REPLICATE:
-        return progress->inflight < inflight_max;
+        return count_inflight(progress) < inflight_max;
     case RAFT_PROGRESS_SNAPSHOT:
         return false;
     }
@@ -216,11 +223,18 @@ bool raft_progress_can_send(const struct raft_progress *progress, size_t infligh
 
 uint64_t raft_progress_sent(struct raft_progress *progress, size_t count, int64_t now_ms)
 {
+    assert(count > 0);
     if (progress->state == RAFT_PROGRESS_REPLICATE)
         progress->next += count;
-    progress->inflight++;
     progress->sent_ms = now_ms;
     return ++progress->sent;
+}
+
+uint64_t raft_progress_checked(struct raft_progress *progress, int64_t now_ms)
+{
+    assert(progress->sent > progress->forgotten); /* so a refusal counts */
+    progress->sent_ms = now_ms;
+    return progress->sent;
 }
 
 void raft_progress_answered(struct raft_progress *progress, uint64_t context, int64_t now_ms)
@@ -228,10 +242,9 @@ void raft_progress_answered(struct raft_progress *progress, uint64_t context, in
     progress->last_ack_ms = now_ms;
     progress->acknowledged = true;
     progress->silent = false;
-    if (context > progress->forgotten && progress->inflight > 0)
-        progress->inflight--;
-    if (context > 0 && context == progress->sent) /* the replies to all before it are lost */
-        progress->inflight = 0;
+    /* A reply also stands for the messages before its request, whose replies may be lost. */
+    if (context > progress->answered && context <= progress->sent)
+        progress->answered = context;
 }
 
 void raft_progress_matched(struct raft_progress *progress, raft_index match)
@@ -240,12 +253,15 @@ void raft_progress_matched(struct raft_progress *progress, raft_index match)
         progress->match = match;
     if (progress->next <= progress->match)
         progress->next = progress->match + 1;
+    /* The peer has all that was sent. This also holds if replies have no context, as in datagrams. */
+    if (progress->state == RAFT_PROGRESS_REPLICATE && progress->next == progress->match + 1)
+        progress->answered = progress->sent;
 }
 
 /* Nothing that is in flight counts any more. */
 static void forget_inflight(struct raft_progress *progress)
 {
-    progress->inflight = 0;
+    progress->answered = progress->sent;
     progress->forgotten = progress->sent;
 }
 
@@ -272,8 +288,9 @@ void raft_progress_needs_snapshot(struct raft_progress *progress, int64_t now_ms
 
 bool raft_progress_is_overdue(const struct raft_progress *progress, int64_t since_ms)
 {
-    /* `inflight` alone is not enough: a reply that arrives twice makes it too small. */
-    bool is_waiting = progress->inflight > 0 ||
+    /* The numbers alone are not enough: they begin again for a member that is removed and added, so a late
+     * reply can have the number of a new message. */
+    bool is_waiting = count_inflight(progress) > 0 ||
                       (progress->state == RAFT_PROGRESS_REPLICATE && progress->next > progress->match + 1);
     return is_waiting && progress->sent_ms <= since_ms;
 }

@@ -86,7 +86,7 @@ static void check_arrival(struct raft *raft, struct raft_peer *peer)
         return;
     }
     struct raft_message *message = append_out(raft, peer, progress->next - 1, prev_term);
-    message->context = raft_progress_sent(progress, 0, raft->now_ms);
+    message->context = raft_progress_checked(progress, raft->now_ms);
 }
 
 void raft_replication_tick(struct raft *raft)

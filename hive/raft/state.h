@@ -13,13 +13,13 @@ struct raft_progress {
     /* The first entry to send; > match. */
     raft_index next;
     enum raft_progress_state state;
-    /* AppendEntries that have no reply yet, except heartbeats. */
-    size_t inflight;
-    /* Number of the last of them: the context of the message. */
+    /* Each AppendEntries with entries has a number, which is its context. This is the number of the last. */
     uint64_t sent;
+    /* The messages after this number are in flight; <= sent. */
+    uint64_t answered;
     /* Replies up to this number do not count: a reset came after their requests. */
     uint64_t forgotten;
-    /* When the last of them was sent. */
+    /* When the last message was sent that is not a heartbeat. */
     int64_t sent_ms;
     /* It did not reply: it gets only heartbeats until it does. */
     bool silent;
