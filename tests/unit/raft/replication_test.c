@@ -454,6 +454,22 @@ TEST(an_unreachable_follower_gets_only_heartbeats_until_it_replies)
     assert_int_equal(appends().entries, 40);
 }
 
+/* A follower fails a request if its disk takes too long. With new entries, the repetition would fail, too. */
+TEST(entries_that_have_failed_are_repeated_without_later_ones)
+{
+    NETWORK(.nodes = 3);
+    lead_with_follower();
+    propose_many(3, 1);
+    for (int i = 0; i < 4; i++) {
+        unreachable(1, 2);
+        propose_many(10, 1);
+        drop_all();
+        acknowledge(0, 2); /* the reply to a heartbeat */
+        assert_int_equal(appends().entries, 3 + 10 * (i + 1));
+        assert_int_equal(take(RAFT_APPEND_ENTRIES, 2).append_entries.entry_count, 3);
+    }
+}
+
 /* Its refusals would otherwise cause an endless exchange: each one the next message, at once. */
 TEST(a_follower_that_lost_acknowledged_entries_gets_only_heartbeats)
 {
