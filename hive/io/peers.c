@@ -33,9 +33,8 @@
 /* A refusal is logged if there was none for this time. */
 #define REFUSAL_PAUSE_MS 60000
 
-/* Timeouts for the reply to a piece of a snapshot. The last piece is answered after the peer has loaded the
+/* Timeout for the reply to the last piece of a snapshot, which is answered after the peer has loaded the
  * snapshot, at this speed or faster. */
-#define PIECE_TIMEOUT_MS  10000
 #define LAST_TIMEOUT_MS   30000
 #define LOAD_BYTES_PER_MS 10000
 /* Delay after a failed transfer that made no progress, for example because the peer's disk is full. */
@@ -740,7 +739,7 @@ static void on_part_read(const struct snapshot_part *part, void *context)
     bool may_be_last = piece.bytes == 0 || piece.offset + piece.bytes >= piece.file_bytes;
     int64_t load_ms = load_ms_of(&piece);
     sending->file_bytes = part->file_bytes;
-    sending->answer_due_ms = hive_clock_monotonic_ms() + (may_be_last ? load_ms : PIECE_TIMEOUT_MS);
+    sending->answer_due_ms = hive_clock_monotonic_ms() + (may_be_last ? load_ms : PEERS_PIECE_TIMEOUT_MS);
     wire_encode_piece(&piece, PIECE_CONTEXT + ++sending->serial, &peers->message);
     send_buffer(connection, STREAM_BULK);
 }

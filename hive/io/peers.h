@@ -19,6 +19,9 @@
 #include "io/snapshots.h"
 #include "raft/raft.h"
 
+/* Timeout for the reply to a piece of a snapshot, except the first and the last one. */
+#define PEERS_PIECE_TIMEOUT_MS 10000
+
 struct faults;
 struct peers;
 

@@ -386,6 +386,16 @@ void clients_stop(struct clients *clients)
     clients->is_stopped = true;
 }
 
+void clients_resume(struct clients *clients)
+{
+    if (!clients->is_stopped)
+        return;
+    clients->is_stopped = false;
+    for (unsigned i = 0; i < clients->client_count; i++)
+        if (!clients->clients[i].is_busy)
+            continue_later(&clients->clients[i]);
+}
+
 bool clients_are_idle(const struct clients *clients)
 {
     for (unsigned i = 0; i < clients->client_count; i++)

@@ -16,6 +16,8 @@ void clients_destroy(struct clients *clients);
 
 /* Starts no new requests. Those that are running end within half a minute. */
 void clients_stop(struct clients *clients);
+/* Starts requests again after clients_stop. */
+void clients_resume(struct clients *clients);
 /* No request is running. */
 bool clients_are_idle(const struct clients *clients);
 

@@ -45,6 +45,12 @@
     X(STALLS, "disks stalled", 300)                                                                          \
     X(PARTITIONS, "partitions", 500)                                                                         \
     X(LEADERS_GONE, "ends of a leader noticed by closed connections", 200)                                   \
+    X(LASTING_LEADERS, "leaders that stayed in office under lasting faults", 1000)                           \
+    X(LEADERS_OF_FAULTY, "… without a healthy majority", 50)                                                 \
+    X(LASTING_COMMITS, "whole logs applied under lasting faults", 2000)                                      \
+    X(SLOW_BATCHES, "batches that slow followers acknowledged", 2000)                                        \
+    X(SLOW_SEARCHES, "… after entries that conflict", 5)                                                     \
+    X(SLOW_SNAPSHOTS, "… after a snapshot", 10)                                                              \
     X(PACKETS, "messages", 1000000)                                                                          \
     X(PACKETS_LOST, "messages lost", 10000)                                                                  \
     X(PACKETS_DOUBLED, "messages duplicated", 1000)                                                          \

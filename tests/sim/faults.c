@@ -121,7 +121,7 @@ static void restart(struct world *world, unsigned number, uint64_t process, void
 {
     (void)argument;
     struct node *node = &world->nodes[number];
-    if (node->state == NODE_DOWN && node->process == process)
+    if (node->state == NODE_DOWN && node->process == process && !node->stays_down)
         node_start(node);
 }
 
@@ -596,6 +596,8 @@ void sim_faults_heal(struct world *world)
     int64_t max_us = world->config.delay_min_us + HEALED_DELAY_US;
     world->delay_max_us = world->config.delay_max_us < max_us ? world->config.delay_max_us : max_us;
     memset(world->cut, 0, sizeof world->cut);
+    memset(world->lasting_delay_us, 0, sizeof world->lasting_delay_us);
+    world->faulty_nodes = 0;
     for (size_t i = 0; i < world->faults->count; i++)
         world->faults->faults[i].end = NULL;
     for (unsigned i = 1; i <= SIM_NODES; i++) {
@@ -603,6 +605,8 @@ void sim_faults_heal(struct world *world)
         node_pause(node, false);
         node->stalled_until_us = 0;
         node->slow_factor = 1;
+        node->lasting_disk_us = 0;
+        node->stays_down = false;
         if (node->disk)
             node->disk->crash_at = node->disk->fail_at = 0;
         if (node->state == NODE_DOWN)

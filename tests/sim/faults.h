@@ -15,7 +15,7 @@ size_t sim_faults_count(const struct faults *faults);
 /* Ends the process of a node, and schedules its restart. */
 void sim_faults_crashed(struct node *node, enum crash_kind kind);
 
-/* Ends all faults, and allows no new ones. */
+/* Ends all faults, also the lasting ones, and drops the rest of the schedule. */
 void sim_faults_heal(struct world *world);
 
 #endif

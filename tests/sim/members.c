@@ -66,13 +66,13 @@ void members_record(struct world *world, const struct raft_configuration *config
 }
 
 /* There are more voters with their disk than members without. Then the voters are a majority even if all of
- * the others become voters. */
-static bool keeps_majority(const struct world *world, const struct known_configuration *known, raft_id dead)
+ * the others become voters. The nodes with a bit in `lost_nodes` count as members without a disk. */
+static bool keeps_majority(struct world *world, const struct known_configuration *known, unsigned lost_nodes)
 {
     size_t alive = 0, gone = 0;
     for (size_t i = 0; i < known->count; i++) {
         raft_id id = known->members[i].id;
-        bool is_gone = id == dead || world_is_wiped(world, id);
+        bool is_gone = world_is_wiped(world, id) || (lost_nodes >> world_node_of(world, id)->number & 1);
         gone += is_gone;
         alive += !is_gone && known->members[i].is_voter;
     }
@@ -81,9 +81,14 @@ static bool keeps_majority(const struct world *world, const struct known_configu
 
 bool members_can_lose(struct world *world, raft_id dead)
 {
+    return members_have_majority_without(world, 1U << world_node_of(world, dead)->number);
+}
+
+bool members_have_majority_without(struct world *world, unsigned lost_nodes)
+{
     raft_index in_force = checks_configuration_index(world);
     for (size_t i = 0; i < world->known_count; i++) {
-        if (world->known[i].index >= in_force && !keeps_majority(world, &world->known[i], dead))
+        if (world->known[i].index >= in_force && !keeps_majority(world, &world->known[i], lost_nodes))
             return false;
     }
     return world->known_count > 0;

@@ -13,6 +13,11 @@ int64_t network_delay_us(struct world *world)
     return sim_random_skewed(&world->network_random, world->config.delay_min_us, world->delay_max_us);
 }
 
+int64_t network_link_delay_us(struct world *world, unsigned from, unsigned to)
+{
+    return network_delay_us(world) + world->lasting_delay_us[from][to];
+}
+
 bool network_passes(struct world *world, unsigned from, unsigned to)
 {
     return !world->cut[from][to] && !sim_random_chance(&world->network_random, world->drop_per_mille);
@@ -125,7 +130,8 @@ static void arrive(struct world *world, unsigned number, uint64_t unused, void *
 static void schedule_arrival(struct world *world, struct packet *packet)
 {
     struct sim_event event = {
-        .at_us = world->now_us + network_delay_us(world) + world->slow_motion_us,
+        .at_us =
+            world->now_us + network_link_delay_us(world, packet->from, packet->to) + world->slow_motion_us,
         .run = arrive,
         .argument = packet,
         .node = packet->to,
@@ -142,6 +148,7 @@ static void schedule_arrival(struct world *world, struct packet *packet)
 static void send_packet(struct world *world, struct packet *packet)
 {
     world->coverage.counts[COVER_PACKETS]++;
+    world->requests[packet->from][packet->to] += !is_reply(&packet->message);
     trace_message(world, packet, "leaves");
     if (!network_passes(world, packet->from, packet->to)) {
         world->coverage.counts[COVER_PACKETS_LOST]++;
@@ -235,7 +242,8 @@ static void on_replied(enum queen_outcome outcome, const struct raft_message *re
     } else if (outcome == QUEEN_DONE) {
         queue(node->peers, reply, rpc->from, rpc->from_process);
     } else if (!world->cut[node->number][rpc->from]) {
-        network_report_unreachable(world, rpc->from, rpc->from_process, node->id, network_delay_us(world));
+        network_report_unreachable(world, rpc->from, rpc->from_process, node->id,
+                                   network_link_delay_us(world, node->number, rpc->from));
     }
     free(rpc);
 }

@@ -49,6 +49,8 @@ void network_report_unreachable(struct world *world, unsigned to, uint64_t proce
 /* False: the link is cut, or a packet is lost by chance. */
 bool network_passes(struct world *world, unsigned from, unsigned to);
 int64_t network_delay_us(struct world *world);
+/* The delay of a packet between two queens, with that of a lasting fault. */
+int64_t network_link_delay_us(struct world *world, unsigned from, unsigned to);
 
 /* Snapshot transfers (stream.c). */
 void stream_begin(struct peers *peers, const struct raft_message *message);

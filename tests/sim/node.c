@@ -18,7 +18,7 @@ int64_t node_disk_delay_us(struct node *node)
     struct world *world = node->world;
     int64_t delay_us =
         sim_random_skewed(&world->disk_random, world->config.disk_min_us, world->config.disk_max_us);
-    delay_us *= node->slow_factor;
+    delay_us = delay_us * node->slow_factor + node->lasting_disk_us;
     int64_t stall_us = node->stalled_until_us - world->now_us;
     return delay_us + (stall_us > 0 ? stall_us : 0);
 }

@@ -5,7 +5,9 @@
 #include "sim/network.h"
 #include "sim/trace.h"
 
-#define ANSWER_US (3000 * MS) /* a sender waits this long for a reply */
+/* A sender waits this long for a reply, so that a short run has several attempts. Under lasting faults, it
+ * waits as long as a real queen. */
+#define ANSWER_US (3000 * MS)
 
 struct stream {
     uint64_t number;
@@ -117,12 +119,15 @@ static void on_read(const struct snapshot_part *part, void *number)
     if (part->bytes > 0)
         memcpy(piece + 1, part->data, part->bytes);
     stream->pieces++;
+    world->requests[node->number][stream->to]++;
+    world->nodes[stream->to].snapshot_bytes = part->file_bytes;
     if (network_passes(world, node->number, stream->to))
-        add_event(world, network_delay_us(world), stream->to, arrive, stream->number, piece);
+        add_event(world, network_link_delay_us(world, node->number, stream->to), stream->to, arrive,
+                  stream->number, piece);
     else
         free(piece);
     struct sim_event late = {
-        .at_us = world->now_us + ANSWER_US,
+        .at_us = world->now_us + (world->faulty_nodes ? PEERS_PIECE_TIMEOUT_MS * MS : ANSWER_US),
         .run = give_up,
         .number = stream->number,
         .argument = (void *)(uintptr_t)stream->pieces,
@@ -197,8 +202,8 @@ static void on_taken(enum queen_outcome outcome, const struct snapshot_piece_rep
     if (outcome != QUEEN_DONE)
         stream_end(stream, true);
     else if (network_passes(world, rpc.node->number, rpc.from)) /* otherwise give_up ends the transfer */
-        add_event(world, network_delay_us(world), rpc.from, on_answer, rpc.stream,
-                  hive_memdup(reply, sizeof *reply));
+        add_event(world, network_link_delay_us(world, rpc.node->number, rpc.from), rpc.from, on_answer,
+                  rpc.stream, hive_memdup(reply, sizeof *reply));
 }
 
 static void arrive(struct world *world, unsigned number, uint64_t stream_number, void *argument)

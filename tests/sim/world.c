@@ -261,6 +261,7 @@ void world_run(const struct world_options *options, struct world_result *result)
     struct world *world = world_create(options);
     while (world_step(world, world->config.faults_ms * MS))
         ;
+    progress_checks_run(world);
     final_checks_run(world);
     uint64_t digest = sim_hash_number(checks_digest(world), world->steps);
     digest = sim_hash_number(digest, world->events.added);

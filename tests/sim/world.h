@@ -50,7 +50,7 @@ struct world_config {
     bool is_upgraded;
     /* Number of first members: 1 to 7. */
     unsigned founders;
-    /* Faults are injected for this time. Then everything is repaired. */
+    /* The faults of the schedule are injected for this time. Then lasting faults replace them. */
     int64_t faults_ms;
     /* Without the id. */
     struct raft_config raft;
@@ -104,6 +104,11 @@ struct node {
     raft_id id;
     /* Events that arrived while it was paused. */
     struct sim_event_list deferred;
+    /* Lasting faults: it is not restarted; each disk operation takes this much longer. */
+    bool stays_down;
+    int64_t lasting_disk_us;
+    /* The size of the last snapshot that a leader has begun to send to it. */
+    uint64_t snapshot_bytes;
 
     /* ---- while it is up ---- */
 
@@ -159,7 +164,7 @@ struct world {
     struct node nodes[SIM_NODES + 1];
     /* NULL: none. */
     struct node *stopping;
-    /* All faults are over. */
+    /* All faults of the schedule are over. */
     bool is_healed;
     /* A write was committed after that. */
     bool is_probed;
@@ -174,6 +179,12 @@ struct world {
     int64_t delay_max_us;
     /* In slow motion, each message between queens takes this much longer. */
     int64_t slow_motion_us;
+    /* [from][to]: the additional delay of a lasting fault. */
+    int64_t lasting_delay_us[SIM_NODES + 1][SIM_NODES + 1];
+    /* Bit n: node n has a lasting fault. */
+    unsigned faulty_nodes;
+    /* [from][to]: the number of requests, with the pieces of snapshots, since the count was last reset. */
+    int64_t requests[SIM_NODES + 1][SIM_NODES + 1];
 
     struct identity {
         raft_id id;
@@ -313,6 +324,9 @@ bool node_is_alive(struct node *node);
 
 /* The crash happens in the middle of a write to the log, if there is one (writer.c). */
 void writer_crash(struct node *node);
+
+/* Replaces the faults by lasting ones, and checks that the cluster makes progress (progress_checks.c). */
+void progress_checks_run(struct world *world);
 
 /* Repairs everything, and checks that the cluster recovers (final_checks.c). */
 void final_checks_run(struct world *world);
