@@ -172,6 +172,14 @@ int64_t faults_longest_delay(struct faults *faults, const char *to)
                     : rule.delay_ms + rule.jitter_ms + (rule.loss_percent > 0 ? RESENT_MAX_MS : 0);
 }
 
+int64_t faults_packet_delay(struct faults *faults, const char *to)
+{
+    if (!faults_has_rules(faults))
+        return 0;
+    struct hive_fault rule = find(faults, to);
+    return rule.cut ? 0 : rule.delay_ms + rule.jitter_ms;
+}
+
 static int64_t delay_ms(void *context, const char *address)
 {
     return faults_delay(context, address);

@@ -57,6 +57,9 @@ int64_t faults_delay(struct faults *faults, const char *to);
  * earlier rule has delayed need not wait any longer than this. */
 int64_t faults_longest_delay(struct faults *faults, const char *to);
 
+/* The longest delay that the present rule gives a packet that is not lost; 0 if the link is cut. */
+int64_t faults_packet_delay(struct faults *faults, const char *to);
+
 /* From now on, the requests of `client` name this node as their sender and are subject to the rules. `faults`
  * must outlive the client. NULL is allowed. */
 void faults_attach(struct faults *faults, struct hive_http_client *client);

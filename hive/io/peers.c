@@ -98,6 +98,8 @@ struct peer {
     bool is_down;
     /* The peer answers, but has no certificate of this cluster, and this was logged. */
     bool is_stranger;
+    /* An attempt has timed out since the peer last answered, and this was logged. */
+    bool has_timed_out;
     /* It was refused, because the tokens differ. */
     bool has_other_token;
     /* The stream that this queen has opened, or NULL. */
@@ -465,7 +467,7 @@ static bool take_reply(struct peers *peers, struct connection *connection, struc
     }
     if (peer->is_down)
         hive_log_info("peer answers again", LOG_S("peer", peer->address));
-    peer->is_down = false;
+    peer->is_down = peer->has_timed_out = false;
     if (message->raft.type == RAFT_INSTALL_SNAPSHOT_REPLY)
         take_piece_reply(peers, peer, message);
     else
@@ -528,10 +530,12 @@ static void lose_connection(struct peers *peers, struct peer *peer, bool was_ope
     else
         peer->pause_ms = peer->pause_ms * 2 < LAST_RETRY_MS ? peer->pause_ms * 2 : LAST_RETRY_MS;
     peer->retry_ms = hive_clock_monotonic_ms() + peer->pause_ms;
-    /* A peer that was down can return without a valid certificate. This is logged again, because it does not
-     * resolve itself. */
-    bool is_new = !peer->is_down || (code == -EPROTO && !peer->is_stranger);
+    /* A peer that was down can return without a valid certificate, or behind a link that is too slow. This is
+     * logged again, because it does not resolve itself. */
+    bool is_first_timeout = code == -ETIMEDOUT && !peer->has_timed_out;
+    bool is_new = !peer->is_down || (code == -EPROTO && !peer->is_stranger) || is_first_timeout;
     if (is_new && !was_open) {
+        peer->has_timed_out |= is_first_timeout;
         peer->is_stranger = code == -EPROTO;
         hive_log_warning("peer does not answer", LOG_S("peer", peer->address), LOG_S("error", why));
         peer->is_down = true;
@@ -760,7 +764,7 @@ static void start_sending(struct peers *peers, struct peer *peer, const struct r
     sending->request = *message;
     sending->request.install_snapshot.snapshot = NULL;
     if (sending->is_on && now_ms > sending->answer_due_ms)
-        stop_sending(peer, "no answer");
+        stop_sending(peer, "the answer to a piece has timed out");
     if (sending->is_on || now_ms < sending->retry_ms)
         return; /* the core repeats the request */
     sending->is_on = true;

@@ -89,6 +89,8 @@ struct stream {
     int failure;
     /* A rule of `faults` delays the connection until then (monotonic); 0: the attempt has started. */
     int64_t connect_at_ms;
+    /* When the attempt to connect has started (monotonic). */
+    int64_t started_ms;
     /* Of stream_dial: the head of the HTTP request, without its signature. */
     char *request;
     /* NULL: the request is not signed. */
@@ -675,15 +677,41 @@ static void on_address(uv_getaddrinfo_t *lookup, int status, struct addrinfo *fo
     release(stream);
 }
 
+/* Returns the time that the handshake may take. Slow motion and a rule of `faults` delay the answer like any
+ * message. That delay is added, or a link that carries messages could never be connected again. */
+static int64_t handshake_limit_ms(const struct stream *stream)
+{
+    struct faults *faults = stream->config.faults;
+    int64_t slow_motion_ms = HIVE_SLOW_MESSAGE_MS * (int64_t)(faults_slowness(faults) - 1);
+    int64_t rule_ms = faults_packet_delay(faults, stream->address);
+    return MAX(HANDSHAKE_MS, stream->config.timeout_ms / 4) + MAX(slow_motion_ms, rule_ms);
+}
+
+/* Fails the stream if its handshake has timed out, and otherwise sets the timer for the next check. */
+static void check_handshake(struct stream *stream)
+{
+    /* Without a start, a cut has dropped the first packet, and the timer has run for HANDSHAKE_MS. */
+    int64_t limit_ms = stream->started_ms ? handshake_limit_ms(stream) : HANDSHAKE_MS;
+    int64_t left_ms = stream->started_ms + limit_ms - hive_clock_monotonic_ms();
+    if (left_ms > 0) {
+        await_delay(stream, left_ms);
+        return;
+    }
+    if (stream->is_looking_up)
+        need_place(stream);
+    char why[80];
+    snprintf(why, sizeof why, "no answer to a new connection within %lld ms", (long long)limit_ms);
+    fail(stream, -ETIMEDOUT, why);
+}
+
 static void start_connecting(struct stream *stream)
 {
     struct addrinfo hints = {.ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICHOST | AI_NUMERICSERV}, *found;
     struct hive_address address;
     char port[8];
     stream->connect_at_ms = 0;
-    /* Slow motion delays the answer like any message. */
-    int64_t delay_ms = HIVE_SLOW_MESSAGE_MS * (int64_t)(faults_slowness(stream->config.faults) - 1);
-    set_timer(stream, MAX(HANDSHAKE_MS, stream->config.timeout_ms / 4) + delay_ms);
+    stream->started_ms = hive_clock_monotonic_ms();
+    await_delay(stream, handshake_limit_ms(stream));
     if (hive_address_parse(stream->address, &address, NULL)) {
         fail_soon(stream, -EINVAL);
         return;
@@ -725,11 +753,8 @@ static void on_timer(uv_timer_t *timer)
         await_delay(stream, left_ms);
     else if (stream->connect_at_ms)
         start_connecting(stream);
-    else {
-        if (stream->is_looking_up)
-            need_place(stream);
-        fail(stream, -ETIMEDOUT, "no answer");
-    }
+    else
+        check_handshake(stream);
 }
 
 /* ---- start and stop ---- */

@@ -375,6 +375,19 @@ TEST(a_connection_through_a_cut_link_times_out)
     assert_int_equal(B->heartbeats, 0);
 }
 
+TEST(a_timeout_is_logged_once_also_for_a_peer_that_was_down)
+{
+    close_node(B);
+    send_heartbeat(A, B);
+    LOOP_UNTIL(A->unreachable == 1);
+    set_faults(A, B, "\"cut\":true");
+    hive_log_configure(HIVE_LOG_WARNING, HIVE_LOG_TEXT);
+    captured_log_start();
+    start_heartbeats(A, B);
+    LOOP_UNTIL(A->unreachable >= 3);
+    assert_int_equal(captured_log_count("no answer to a new connection within 1000 ms"), 1);
+}
+
 TEST(delayed_messages_keep_their_order)
 {
     await_answer(A, B);
