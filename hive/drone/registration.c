@@ -37,7 +37,8 @@
 #define FIRST_ROUNDS  25
 #define QUICK_MS      100  /* between rounds when the leader is lost … */
 #define QUICK_ROUNDS  30   /* … for this number of rounds: longer than a start or an election takes */
-#define QUIET_ROUNDS  5    /* failed rounds before it is logged, because an election is normal */
+#define QUIET_ROUNDS  5    /* failed rounds before it is logged, as an election is normal … */
+#define QUIET_MS      2000 /* … or this time, because a round takes seconds if its requests time out */
 #define SLOW_MS       2000 /* later, and if the drone was refused */
 
 /* Another cluster is accepted only if the drone's own has had no leader for this time. */
@@ -84,6 +85,8 @@ struct registration {
     /* Of the thread: when the next round begins (monotonic), and how the last ones went. */
     int64_t due_ms, pause_ms;
     int failed_rounds;
+    /* Of the thread: when the first of the failed rounds began (monotonic). */
+    int64_t failing_since_ms;
     bool was_registered;
     /* Of the thread: since when the drone's cluster has had no leader (monotonic); 0: it has one. */
     int64_t leaderless_ms;
@@ -563,6 +566,8 @@ static enum hive_exit register_once(struct registration *registration, int64_t *
 static void log_failure(struct registration *registration, bool is_refused, const char *reason,
                         int quiet_rounds)
 {
+    if (hive_clock_monotonic_ms() - registration->failing_since_ms >= QUIET_MS)
+        quiet_rounds = 0;
     int last = registration->logged_rounds;
     int due = !last ? quiet_rounds : last > QUICK_ROUNDS / 2 ? 2 * last : QUICK_ROUNDS + 1;
     if ((!is_refused && registration->failed_rounds < due) ||
@@ -581,6 +586,8 @@ static int64_t run_round(struct registration *registration)
 {
     struct hive_error error;
     int64_t renew_ms = 0;
+    if (registration->failed_rounds == 0)
+        registration->failing_since_ms = hive_clock_monotonic_ms();
     enum hive_exit exit_status = register_once(registration, &renew_ms, &error);
     if (exit_status == HIVE_EXIT_OK) {
         registration->failed_rounds = 0;
