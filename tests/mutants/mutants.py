@@ -1,9 +1,10 @@
 """The bugs for tests/mutants/run. Each one replaces a text (`find`) that occurs exactly once in a source file. `rule` is what it breaks: a
-rule of docs/internals/raft-rules.md with its number, or another promise."""
+rule of docs/internals/raft-rules.md with its number, or another promise. `also` has further pairs of `find` and `put`, for a
+bug that takes several changes of the file."""
 
 from collections import namedtuple
 
-Mutant = namedtuple("Mutant", "name rule file find put")
+Mutant = namedtuple("Mutant", "name rule file find put also", defaults=[()])
 
 RAFT = "hive/raft/"
 
@@ -158,6 +159,10 @@ MUTANTS = [
            "if (raft_progress_is_overdue(&raft->peers[i].progress, overdue_ms))", "if (overdue_ms < 0)"),
     Mutant("slow-follower-gets-copies", "14 retransmission", RAFT + "replication.c",
            "check_arrival(raft, &raft->peers[i]);", "raft_progress_lost(&raft->peers[i].progress);"),
+    Mutant("checks-fill-the-window", "14 slow links", RAFT + "peers.c",
+           "return progress->sent;", "return ++progress->sent;",
+           also=[("progress->next == progress->match + 1)", "false)")]),
+    Mutant("repetitions-grow", "14 slow disks", RAFT + "peers.c", "progress->repeat_until = last;", "(void)last;"),
     Mutant("transfer-never-ends", "14 transfer", RAFT + "transfer.c",
            "if (raft->now_ms >= transfer->deadline_ms) {", "if (false) {"),
     Mutant("transfer-to-laggard", "14 transfer", RAFT + "transfer.c",

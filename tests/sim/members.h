@@ -15,7 +15,8 @@ void members_request_change(struct world *world, enum members_request request, s
 /* Whether the cluster still has a majority if this disk is lost, in addition to those that are lost already.
  * Considers all configurations that may be in use. */
 bool members_can_lose(struct world *world, raft_id dead);
-/* True if each configuration that can still be in force has a majority without the nodes whose bits are set. */
+/* True if each configuration that can still be in force has a majority without `lost_nodes`, in which bit n
+ * stands for node n. */
 bool members_have_majority_without(struct world *world, unsigned lost_nodes);
 
 #endif

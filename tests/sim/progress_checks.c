@@ -252,7 +252,7 @@ static void run_interval(struct world *world)
         ;
 }
 
-/* Runs the world for this time, and checks followers and commits. Returns false if the leader has left office. */
+/* Runs the world for this time, and checks followers and commits. Returns false if the leader changes. */
 static bool observe(struct office *office, int64_t duration_us)
 {
     struct world *world = office->world;

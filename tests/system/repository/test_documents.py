@@ -120,7 +120,8 @@ def test_each_rule_has_code_a_test_and_a_seeded_bug():
 
 def test_each_seeded_bug_has_its_place():
     """The text that each mutant replaces occurs exactly once in the sources."""
-    wrong = [mutant.name for mutant in MUTANTS if text_of(mutant.file).count(mutant.find) != 1]
+    wrong = [mutant.name for mutant in MUTANTS for find, _ in [(mutant.find, mutant.put), *mutant.also]
+             if text_of(mutant.file).count(find) != 1]
     assert not wrong, f"tests/mutants/mutants.py: {', '.join(wrong)}"
 
 
