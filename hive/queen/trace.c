@@ -88,6 +88,13 @@ static bool is_repetition(const struct trace_event *event, const struct trace_ev
            event->time_us - before->last_us < REPEATED_US;
 }
 
+/* Returns true if one event grants a queen's pre-vote, and the other refuses it. */
+static bool is_opposite_answer(const struct trace_event *event, const struct trace_event *before)
+{
+    return event->is_of_pre_vote && before->is_of_pre_vote && before->peer == event->peer &&
+           before->term == event->term && before->kind != event->kind;
+}
+
 bool trace_add_event(struct trace *trace, const struct trace_event *event)
 {
     struct trace_event added = *event;
@@ -97,6 +104,8 @@ bool trace_add_event(struct trace *trace, const struct trace_event *event)
         struct trace_event *before = &trace->events[i % TRACE_EVENTS];
         if (before->kind == HIVE_EVENT_FOLLOWS)
             break; /* a new search for a leader repeats nothing of the one before */
+        if (is_opposite_answer(&added, before))
+            break; /* the last answer that is recorded must be the one that holds */
         if (is_repetition(&added, before)) {
             before->last_us = added.time_us;
             return false;

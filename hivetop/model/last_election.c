@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "reports/replication_events.h"
 #include "story/story.h"
@@ -79,21 +80,72 @@ static bool is_open_attempt(const struct model *model, const struct hive_event *
     return !node->health.leader[0] || node->health.term >= event->term; /* the winner's events may be late */
 }
 
+/* Returns true if the attempt `event` takes the place of the earlier `outcome`, which may be NULL. A pre-vote
+ * has not begun its term, so it gives way to any candidacy. */
+static bool is_later_attempt(const struct hive_event *event, const struct hive_event *outcome)
+{
+    if (!outcome || event->term >= outcome->term)
+        return true;
+    return outcome->kind == HIVE_EVENT_PRE_VOTE && event->kind == HIVE_EVENT_CANDIDATE;
+}
+
+/* Returns the newest term that a queen leads now, or 0. */
+static uint64_t term_of_leader(const struct model *model)
+{
+    uint64_t term = 0;
+    for (size_t i = 0; i < model->queen_count; i++) {
+        const struct node *queen = model->nodes[i];
+        if (queen->condition == CONDITION_UP && queen->health.raft_state == HIVE_RAFT_LEADER)
+            term = MAX(term, queen->health.term);
+    }
+    return term;
+}
+
+/* What has come of the user's last action. */
+enum result { RESULT_NO_ACTION, RESULT_OPEN, RESULT_ELECTION, RESULT_WRITE };
+
+static enum result result_after(enum result result, const struct lanes *queens,
+                                const struct hive_event *event)
+{
+    if (event->kind == HIVE_EVENT_WRITE_SENT)
+        return RESULT_WRITE;
+    bool is_handover = event->kind == HIVE_EVENT_CANDIDATE && hive_reason_of(event) == HIVE_REASON_TRANSFER;
+    if (is_handover || story_is_time_out(event) ||
+        (event->kind == HIVE_EVENT_LEADER && result != RESULT_NO_ACTION))
+        return RESULT_ELECTION;
+    bool is_first_start = event->kind == HIVE_EVENT_RUN && result == RESULT_NO_ACTION;
+    if (event_is_in(event->kind, EVENTS_OF_FAULTS) && !is_first_start && scene_victims(queens, event))
+        return RESULT_OPEN;
+    return result;
+}
+
+/* Returns true if a pre-vote must not displace this result. Without a leader, an election is outdated, and
+ * the pre-vote shows why no other one follows. */
+static bool outlasts_pre_vote(const struct model *model, enum result result)
+{
+    return result == RESULT_WRITE || (result == RESULT_ELECTION && term_of_leader(model));
+}
+
 /* Returns the event that the election to show leads to: the last win, or a later attempt that is still open.
  * Returns NULL if that election is unknown. */
-static const struct hive_event *find_outcome(const struct model *model, const struct hive_story *story)
+static const struct hive_event *find_outcome(const struct model *model, const struct hive_story *story,
+                                             const struct lanes *queens)
 {
     const struct hive_event *outcome = NULL;
     uint64_t led_term = 0;
+    enum result result = RESULT_NO_ACTION;
     for (size_t i = 0; i < story->count; i++) {
         const struct hive_event *event = &story->items[i];
+        result = result_after(result, queens, event);
+        if (event->kind == HIVE_EVENT_PRE_VOTE && outlasts_pre_vote(model, result))
+            continue;
         if (event->kind == HIVE_EVENT_LEADER) {
             outcome = event;
             led_term = event->term;
         } else if (event->kind == HIVE_EVENT_FOLLOWS && event->term > led_term) {
             outcome = NULL; /* the election of the present leader is unknown */
             led_term = event->term;
-        } else if (event->term > led_term && (!outcome || event->term >= outcome->term) &&
+        } else if (event->term > led_term && is_later_attempt(event, outcome) &&
                    is_open_attempt(model, event)) {
             outcome = event;
         }
@@ -169,10 +221,11 @@ static void find_election(struct last_election *last, const struct model *model)
     if (election->lacks_votes)
         observe(model, &last->observed);
     const struct hive_story *story = election->lacks_votes ? &last->observed : &model->story;
-    const struct hive_event *outcome = find_outcome(model, story);
+    add_lanes(model, &election->lanes);
+    const struct hive_event *outcome = find_outcome(model, story, &election->lanes);
     if (!outcome || !outcome->term)
         return;
-    add_lanes(model, &election->lanes);
+    election->led_term = term_of_leader(model);
     election_find(election, story, outcome, election_settled_us(model->unix_ms * 1000, model->slow));
     shorten_names(model, &election->lanes);
     election_condense(election, STEPS);

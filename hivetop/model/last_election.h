@@ -1,6 +1,6 @@
 /* The election that the screen shows: an attempt that is under way, or the last one won. A write takes its
  * place if it was decided after the election, or if it is still open and has had a step since the election
- * began. Pure. */
+ * began. A pre-vote does not displace the result of the user's last action. Pure. */
 #ifndef MODEL_LAST_ELECTION_H
 #define MODEL_LAST_ELECTION_H
 

@@ -229,7 +229,8 @@ static void draw_heading(const struct view *view, struct cells *cells, struct ar
         snprintf(title, sizeof title, "WRITE %s", view->election.write->title);
     } else {
         election_title(view->election.election, result, sizeof result);
-        snprintf(title, sizeof title, "ELECTION %s", result);
+        snprintf(title, sizeof title, "%s %s", view->election.election->last_round ? "ELECTION" : "PRE-VOTE",
+                 result);
     }
     view_heading(cells, area, &(struct heading){title, false, tail, style});
 }

@@ -133,7 +133,7 @@ static bool print_diagram(const struct why *why, const struct hive_event *outcom
     lanes_print(&election.lanes, DIAGRAM_COLUMNS, strcmp(nl_langinfo(CODESET), "UTF-8") == 0, &text);
     bool is_drawn = election.count > 1;
     if (is_drawn)
-        printf("Election %s\n\n%s%s", title, text.data,
+        printf("%s %s\n\n%s%s", election.last_round ? "Election" : "Pre-vote", title, text.data,
                why->verb->is_brief ? "" : "\nThe events that led to it:\n");
     hive_buffer_finish(&text);
     election_finish(&election);

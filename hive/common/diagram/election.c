@@ -274,6 +274,14 @@ static enum election_step_kind request_for(enum election_step_kind answer)
                : ELECTION_PRE_VOTE;
 }
 
+/* Returns true if the queen that would vote in `answer` has refused a repetition of that pre-vote. */
+static bool is_withdrawn(const struct hive_story *story, const struct hive_event *answer)
+{
+    while (answer && answer->kind != HIVE_EVENT_REFUSED)
+        answer = story_next_answer(story, answer);
+    return answer != NULL;
+}
+
 /* Adds the step for an answer to a pre-vote or a request for votes, and the step of the request if that is
  * missing. An answer proves its request, and a received vote proves that it was cast, even if the other
  * side's events were lost with its process. */
@@ -286,6 +294,8 @@ static void add_answer(const struct search *search, const struct hive_event *eve
     if (candidate == LANES_NONE || voter == LANES_NONE || voter == candidate)
         return;
     enum election_step_kind kind = kind_of_answer(election, event, candidate);
+    if (kind == ELECTION_WOULD_VOTE && is_withdrawn(search->story, event))
+        return; /* the voter must not count together with later supporters */
     for (int i = 0; i < election->count; i++) {
         const struct election_step *step = &election->steps[i];
         if (step->kind == kind && step->term == event->term && step->candidate == candidate &&
@@ -306,6 +316,8 @@ static void add_answer(const struct search *search, const struct hive_event *eve
     int64_t asked_us = request->time_us;
     struct election_step *answer = add_step(election, kind, event, candidate, LANES_BIT(voter));
     answer->reached = LANES_BIT(candidate);
+    /* On a slow link, the receipt does not show when the vote was cast. */
+    answer->is_inferred = is_receipt && !scene_is_close(asked_us, asked_us, event->time_us);
     if (answer->time_us < asked_us)
         answer->time_us = asked_us;
 }
@@ -483,7 +495,6 @@ static int count_answers(const struct election *election, struct election_step *
 
 static void count_votes(struct election *election)
 {
-    uint64_t last_term = 0;
     for (int i = 0; i < election->count; i++) {
         struct election_step *step = &election->steps[i];
         if (step->kind != ELECTION_PRE_VOTE && step->kind != ELECTION_CANDIDATE)
@@ -499,8 +510,8 @@ static void count_votes(struct election *election)
             failure->actors |= step->actors;
             failure->is_too_late |= step->members.count && votes >= members_needed(step->members);
         }
-        if (step->term > last_term) {
-            last_term = step->term;
+        if (step->term > election->last_round) {
+            election->last_round = step->term;
             election->rounds++;
         }
     }
@@ -527,7 +538,8 @@ static void conclude(struct election *election, int64_t settled_us)
     election->has_failed = true;
     for (int i = 0; i < election->count; i++) {
         struct election_step *step = &election->steps[i];
-        if (step->kind == ELECTION_PRE_VOTE && step->term == election->term)
+        bool is_request = step->kind == ELECTION_PRE_VOTE || step->kind == ELECTION_CANDIDATE;
+        if (is_request && step->term == election->term)
             step->silent = step->members.voters & ~(step->actors | step->reached | step->scene.down);
     }
     struct election_step *verdict =
@@ -648,7 +660,9 @@ void election_find(struct election *election, const struct hive_story *story,
     election->begin_us = election->steps[0].time_us;
     election->knows_earlier_rounds = knows_earlier_rounds(&search);
     election->has_duration = election->is_won && outcome->number && begins_with_loss(&search);
-    if (!election->is_won)
+    if (election->is_won)
+        election->last_round = election->term;
+    else
         conclude(election, settled_us);
     members_mark_lanes(&search.members, election->members, &election->lanes);
 }

@@ -28,6 +28,8 @@ struct election_step {
     enum election_step_kind kind;
     /* The story's time, but never before the step that it answers, whatever the clocks were. */
     int64_t time_us;
+    /* If steps were merged into this one, the first of them was this much earlier. */
+    int64_t span_us;
     /* The step is known only from other events, so its time is only its place in the order. */
     bool is_inferred;
     uint64_t term;
@@ -56,6 +58,8 @@ struct election {
     struct lanes lanes;
     /* The caller sets this if the story has roles, but no messages. */
     bool lacks_votes;
+    /* The caller sets this to the term of the queen that leads now, if it knows one. */
+    uint64_t led_term;
 
     struct election_step *steps; /* owned */
     int count;
@@ -73,6 +77,9 @@ struct election {
     /* The number of terms with a candidate, and whether all earlier ones are known to have had no winner. */
     int rounds;
     bool knows_earlier_rounds;
+    /* The last term with a candidate or a winner. It is below `term` if only a pre-vote has asked for that
+     * one, and 0 if the diagram has nothing but pre-votes. */
+    uint64_t last_round;
     /* The members that the favourite counts on. */
     struct members members;
     /* The times of the first step and of the win. */
@@ -100,7 +107,8 @@ int election_essential_steps(const struct election *election);
 /* Gives `election->lanes` a row for each step. */
 void election_draw(struct election *election);
 
-/* Writes the end of the diagram's title to `text`, such as "of term 3: q1 won in 8.9 ms". */
+/* Writes the end of the diagram's title to `text`, such as "of term 3: q1 won in 8.9 ms". It follows the word
+ * "election" or, without a `last_round`, the word "pre-vote". */
 void election_title(const struct election *election, char *text, size_t bytes);
 
 /* Writes how many votes win to `text`, such as "2 votes win". The text is empty if that is unknown. */

@@ -1,5 +1,6 @@
 /* Makes an election fit into a number of rows. A table lists the ways to shorten it, the mildest first. */
 #include <string.h>
+#include <sys/param.h>
 
 #include "diagram/election.h"
 #include "hive/memory.h"
@@ -91,6 +92,13 @@ static bool is_late_vote(const struct election *election, const struct election_
     return is_late && step->kind == ELECTION_VOTE && !step->is_after_return;
 }
 
+/* Returns true if the vote follows the win closely. A later one shows a slow queen, so it stays longer. */
+static bool is_spare_vote(const struct election *election, const struct election_step *step)
+{
+    return is_late_vote(election, step) &&
+           scene_is_close(election->begin_us, election->won_us, step->time_us);
+}
+
 static bool is_refusal_of_winner(const struct election *election, const struct election_step *step)
 {
     return is_harmless_refusal(election, step) && step->candidate == election->favourite;
@@ -156,6 +164,18 @@ static bool is_like(const struct election_step *one, const struct election_step 
            hive_reason_of(one->event) == hive_reason_of(other->event);
 }
 
+/* Returns true if the step is an answer, and a slower queen gives the same one before the result. The count
+ * in that later row includes both. */
+static bool is_faster_answer(const struct election *election, const struct election_step *step)
+{
+    const struct election_step *end = election->steps + election->count;
+    for (const struct election_step *later = step + 1; later < end && later->kind < ELECTION_NOBODY_WON;
+         later++)
+        if (election_is_answer(step) && is_like(step, later, MERGE))
+            return true;
+    return false;
+}
+
 enum loss { LOSES_NOTHING, LOSES_DETAILS, LOSES_ESSENTIALS };
 
 /* clang-format off */
@@ -177,10 +197,12 @@ static const struct reduction {
     {LOSES_DETAILS,    MERGE_ALL, is_decisive_refusal},
     {LOSES_DETAILS,    LEAVE_OUT, is_harmless_refusal},
     {LOSES_DETAILS,    MERGE,     is_vote}, /* no refusal keeps them apart now */
-    {LOSES_DETAILS,    LEAVE_OUT, is_late_vote},
+    {LOSES_DETAILS,    LEAVE_OUT, is_spare_vote},
     {LOSES_DETAILS,    LEAVE_OUT, is_after_return},
     {LOSES_DETAILS,    LEAVE_OUT, is_refusal_of_old_log},
     {LOSES_ESSENTIALS, LEAVE_OUT, is_of_loser},
+    {LOSES_ESSENTIALS, LEAVE_OUT, is_faster_answer},
+    {LOSES_ESSENTIALS, LEAVE_OUT, is_late_vote},
     {LOSES_ESSENTIALS, LEAVE_OUT, is_answer_in_failed_round},
     {LOSES_ESSENTIALS, LEAVE_OUT, is_of_failed_round},
     {LOSES_ESSENTIALS, LEAVE_OUT, is_trigger},
@@ -200,9 +222,9 @@ static bool must_follow(const struct election_step *step, const struct election_
     return is_same_attempt || (is_of_candidacy(step) && later->actors & step->actors);
 }
 
-/* Merges the last step like `step` among the `count` steps in `kept` into `step`, if it may move down that
- * far. A shared row has the time and the count of its last step, so nothing is drawn before it has happened.
- * Returns the number of steps that are left in `kept`. */
+/* Merges the last step like `step` among the `count` steps in `kept` into `step`, if it is close in time, and
+ * may move down that far. A shared row has the time and the count of its last step, so nothing is drawn
+ * before it has happened. Returns the number of steps that are left in `kept`. */
 static int merge(const struct election *election, const struct reduction *reduction,
                  struct election_step *step, struct election_step *kept, int count)
 {
@@ -212,12 +234,17 @@ static int merge(const struct election *election, const struct reduction *reduct
         at--;
     if (at < 0)
         return count;
+    int64_t first_us = kept[at].time_us - kept[at].span_us;
+    if (!scene_is_close(election->begin_us, first_us, step->time_us))
+        return count;
     for (int between = at + 1; between < count; between++)
         if (must_follow(&kept[at], &kept[between]))
             return count;
+    step->span_us = MAX(step->span_us, step->time_us - first_us);
+    step->is_inferred |= kept[at].is_inferred;
     step->actors |= kept[at].actors;
     if (step->kind == ELECTION_CANDIDATE) /* one row cannot show whose request has reached whom */
-        step->reached = 0;
+        step->reached = step->silent = 0;
     if (step->kind == ELECTION_REFUSAL && step->reached != kept[at].reached) { /* nor who has refused whom */
         step->reached = 0;
         step->votes = 0;

@@ -165,22 +165,47 @@ void election_note(const struct election *election, char *text, size_t bytes)
         snprintf(text, bytes, "%d %s", needed, needed == 1 ? "vote wins" : "votes win");
 }
 
+/* Returns true if the last round is over without a winner, even if a pre-vote for the next is under way. */
+static bool has_last_round_failed(const struct election *election)
+{
+    for (const struct election_step *step = election->steps; step < election->steps + election->count; step++)
+        if (step->kind == ELECTION_NOBODY_WON && step->term == election->last_round)
+            return true;
+    return election->has_failed;
+}
+
+/* Returns true if the old leader is in office in spite of the attempt. In an election whose votes are drawn,
+ * these show what becomes of it. */
+static bool is_leader_undisturbed(const struct election *election)
+{
+    bool has_votes = election->last_round && !election->lacks_votes;
+    return !has_votes && !election->is_won && election->old_leader &&
+           election->led_term == election->term_before;
+}
+
 void election_title(const struct election *election, char *text, size_t bytes)
 {
     struct hive_buffer title = {0};
-    hive_buffer_format(&title, "of term %" PRIu64 ": ", election->term);
+    if (election->last_round)
+        hive_buffer_format(&title, "of term %" PRIu64 ": ", election->last_round);
+    else
+        hive_buffer_format(&title, "for term %" PRIu64 ": ", election->term);
     if (election->is_won)
         hive_buffer_format(&title, "%s won", election->lanes.names[election->favourite]);
-    else if (election->has_failed)
-        hive_buffer_append_text(&title, election->rounds ? "nobody won" : "a minority tries in vain");
+    else if (has_last_round_failed(election))
+        hive_buffer_append_text(&title, election->last_round ? "nobody won" : "a minority tries in vain");
+    else if (is_leader_undisturbed(election))
+        hive_buffer_format(&title, "%s still leads term %" PRIu64,
+                           election->lanes.names[lanes_first(election->old_leader)], election->term_before);
     else
-        hive_buffer_append_text(&title, "no winner yet");
+        hive_buffer_append_text(&title, election->last_round ? "no winner yet" : "no election has begun");
     if (election->has_duration) {
         char time[LANES_TIME_BYTES];
         lanes_format_time(election->won_us - election->begin_us, time);
         hive_buffer_format(&title, " in %s", time);
     }
-    if (election->rounds > 1 && (election->knows_earlier_rounds || election->lacks_votes))
+    bool knows_rounds = election->knows_earlier_rounds || election->lacks_votes;
+    if (election->rounds > 1 && knows_rounds && !is_leader_undisturbed(election))
         hive_buffer_format(&title, ", after %d rounds", election->rounds);
     snprintf(text, bytes, "%s", title.data);
     hive_buffer_finish(&title);

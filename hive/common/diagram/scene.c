@@ -4,10 +4,16 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "story/story.h"
 
 #define NAMES_MAX 4 /* more names than this are only counted */
+
+/* The steps of a row may be apart by a tenth of the row's time, within these bounds. Healthy disks can differ
+ * by the lower one. */
+#define CLOSE_MIN_US 15000
+#define CLOSE_MAX_US 50000
 
 lanes_set scene_lane(const struct lanes *lanes, const char *name)
 {
@@ -94,6 +100,12 @@ lanes_set scene_out_of_reach(const struct lanes_scene *scene, int from)
 }
 
 /* ---- rows ---- */
+
+bool scene_is_close(int64_t begin_us, int64_t earlier_us, int64_t later_us)
+{
+    int64_t tenth_us = (later_us - begin_us) / 10;
+    return later_us - earlier_us <= MIN(MAX(tenth_us, CLOSE_MIN_US), CLOSE_MAX_US);
+}
 
 /* clang-format off */
 static const struct scene_wording fault_wordings[HIVE_EVENT_KINDS] = {

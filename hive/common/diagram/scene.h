@@ -32,6 +32,10 @@ lanes_set scene_cut_off(const struct lanes_scene *scene, struct members members)
  * off. */
 lanes_set scene_out_of_reach(const struct lanes_scene *scene, int from);
 
+/* Returns true if two moments of a diagram that begins at `begin_us` are so close that one row, which has one
+ * time, may stand for both. */
+bool scene_is_close(int64_t begin_us, int64_t earlier_us, int64_t later_us);
+
 /* How a step is drawn and described; `brief` is for narrow screens. In both sentences, {queen} stands for the
  * names of the actors, [singular|plural] follows their number, and any other name in braces is a field. */
 struct scene_wording {

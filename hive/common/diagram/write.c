@@ -21,7 +21,7 @@ struct search {
     lanes_set author, successors;
     /* The state as of the last event that was taken. */
     struct lanes_scene scene;
-    lanes_set holders, catching_up, caught_up;
+    lanes_set addressees, holders, catching_up, caught_up;
     /* The queens that get no more steps, because the write is decided. */
     lanes_set finished;
     /* For each leader, the queens that are known to have got a copy from it. */
@@ -271,7 +271,10 @@ static void take_entry_event(struct search *search, const struct hive_event *eve
         if (is_by_leader(search->story, event))
             add_step(write, WRITE_APPEND, event, node, 0, 0);
     } else if (event->kind == HIVE_EVENT_SENT) {
-        add_step(write, WRITE_SEND, event, peer, node, peer);
+        /* After the commit, a second copy would seem to be the one that a slow queen confirms. */
+        if (!search->is_committed || !(search->addressees & peer))
+            add_step(write, WRITE_SEND, event, peer, node, peer);
+        search->addressees |= peer;
     } else if (event->kind == HIVE_EVENT_STORED) {
         search->is_countable |= peer == node && is_author;
         search->holders |= peer;
@@ -374,20 +377,16 @@ static void take_event(struct search *search, const struct hive_event *event)
     }
 }
 
-/* Returns the queens whose part in a decided write is over with this event. The messages that are under way
- * at the decision still belong to the write. What follows a fault or an election does not, and neither does
- * the entry's way to a queen that catches up later. */
+/* Returns the queens whose part in a decided write is over with this event. The entry's way to a slow queen
+ * belongs to the write, however long it takes. What follows a fault, its end or an election does not. */
 static lanes_set finished_by(const struct search *search, const struct hive_event *event)
 {
     const struct write_diagram *write = search->write;
     bool is_fault = event_is_in(event->kind, EVENTS_OF_FAULTS) && scene_victims(&write->lanes, event);
     if (is_fault || event->kind == HIVE_EVENT_LEADER)
         return UINT64_MAX;
-    /* By another host's clock, the decision may precede the first copies. The leader's own order holds. */
-    bool has_commit = write_step(write, WRITE_COMMIT) || write_step(write, WRITE_LATE_COMMIT);
-    bool is_late_copy = event->kind == HIVE_EVENT_SENT && has_commit;
-    if (is_late_copy || event->kind == HIVE_EVENT_BEHIND || event->kind == HIVE_EVENT_MISMATCH)
-        return scene_lane(&write->lanes, event->peer);
+    if (event->kind == HIVE_EVENT_STARTED) /* without a launcher, only this shows that the queen was down */
+        return scene_lane(&write->lanes, event->node);
     return 0;
 }
 

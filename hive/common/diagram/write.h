@@ -1,6 +1,6 @@
 /* Turns one write of a story into a list of steps, and the steps into a diagram: from the client's request to
  * the commit, or to the repair that replaces its entry. Each step is an event, and each arrowhead rests on an
- * event of its receiver. A queen that catches up is drawn only while the write's outcome is open. Pure. */
+ * event of its receiver. The repair of a log is drawn only while the write's outcome is open. Pure. */
 #ifndef DIAGRAM_WRITE_H
 #define DIAGRAM_WRITE_H
 
@@ -36,6 +36,8 @@ struct write_step {
     enum write_step_kind kind;
     /* The story's time, but not before the request or the step that has caused it. */
     int64_t time_us;
+    /* If steps were merged into this one, the first of them was this much earlier. */
+    int64_t span_us;
     /* The lanes that the step is about. */
     lanes_set actors;
     /* The lanes that have sent the step's messages, that have received one, and that have not. */

@@ -2,6 +2,7 @@
 #include <assert.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "base/reason.h"
 #include "diagram/write.h"
@@ -127,8 +128,8 @@ static bool is_aftermath(const struct write_step *step)
            (step->kind == WRITE_COPY && step->informed);
 }
 
-/* Merges each step of this kind into the next one like it, so nothing is drawn before it has happened. With
- * `is_only_aftermath`, only steps after the commit are merged. */
+/* Merges each step of this kind into the next one like it, if they are close in time. So nothing is drawn
+ * before it has happened, or long after. With `is_only_aftermath`, only steps after the commit are merged. */
 static void merge(struct write_diagram *write, enum write_step_kind kind, bool is_only_aftermath)
 {
     for (int at = write->count - 2; at >= 0; at--) {
@@ -140,14 +141,37 @@ static void merge(struct write_diagram *write, enum write_step_kind kind, bool i
             later++;
         bool has_same_leader = kind == WRITE_COPY ? strcmp(later->event->node, step->event->node) == 0
                                                   : later->senders == step->senders;
-        if (later->kind != kind || !has_same_leader)
+        int64_t first_us = step->time_us - step->span_us;
+        if (later->kind != kind || !has_same_leader ||
+            !scene_is_close(write->begin_us, first_us, later->time_us))
             continue;
+        later->span_us = MAX(later->span_us, later->time_us - first_us);
         later->actors |= step->actors;
         later->senders |= step->senders;
         later->reached |= step->reached;
         later->silent |= step->silent;
         remove_step(write, at);
     }
+}
+
+/* Returns the nearest copy after the step (`direction` 1) or before it (-1), or NULL. */
+static const struct write_step *next_copy(const struct write_diagram *write, const struct write_step *step,
+                                          int direction)
+{
+    for (int at = (int)(step - write->steps) + direction; at >= 0 && at < write->count; at += direction)
+        if (write->steps[at].kind == WRITE_COPY)
+            return &write->steps[at];
+    return NULL;
+}
+
+/* Returns true if the step is a copy that comes long after the one before, or after the request if
+ * there is none. Such a step shows a slow queen. */
+static bool is_slow_copy(const struct write_diagram *write, const struct write_step *step)
+{
+    if (step->kind != WRITE_COPY)
+        return false;
+    const struct write_step *before = next_copy(write, step, -1);
+    return !scene_is_close(write->begin_us, before ? before->time_us : write->begin_us, step->time_us);
 }
 
 /* Returns the importance of a step. Steps with a lower rank are left out first. */
@@ -160,7 +184,9 @@ static int rank_of(const struct write_diagram *write, const struct write_step *s
         [WRITE_SUCCESS] = 9,   [WRITE_REFUSAL] = 9,   [WRITE_UNKNOWN] = 9,     [WRITE_REPLACE] = 9,
         [WRITE_COMMIT] = 9,    [WRITE_LOST] = 9,      [WRITE_LATE_COMMIT] = 9,
     };
-    if (step->kind == WRITE_COPY && step->informed)
+    if (is_slow_copy(write, step))
+        return next_copy(write, step, 1) ? 7 : 9;
+    if ((step->kind == WRITE_COPY || step->kind == WRITE_SEND) && step->informed)
         return 1;
     if ((step->kind == WRITE_REQUEST || step->kind == WRITE_LEARN) && step != write_step(write, step->kind))
         return 3;

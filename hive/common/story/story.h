@@ -31,6 +31,10 @@ const struct hive_event *story_time_out_in(const struct hive_story *story, uint6
  * timed a queen out. It has then lost that leader to the newer term, and not for lack of heartbeats. */
 bool story_follows_time_out(const struct hive_story *story, const struct hive_event *event);
 
+/* Returns the next answer that the voter of `answer` has given to the same pre-vote, or NULL. A queen repeats
+ * its pre-vote until it becomes a candidate, and each answer replaces the one before. */
+const struct hive_event *story_next_answer(const struct hive_story *story, const struct hive_event *answer);
+
 /* Writes why nothing came of a pre-vote, as hive_story_conclude does. The text stays empty for a pre-vote
  * after `settled_us`, whose answers may still be on their way. */
 void story_conclude(const struct hive_story *story, const struct hive_event *event, int64_t settled_us,

@@ -222,6 +222,20 @@ static bool is_answer(const struct hive_event *event, const struct hive_event *p
            event->term == pre_vote->term && strcmp(event->peer, pre_vote->node) == 0;
 }
 
+const struct hive_event *story_next_answer(const struct hive_story *story, const struct hive_event *answer)
+{
+    for (const struct hive_event *event = answer + 1, *end = story_end(story); event < end; event++) {
+        if (event->term != answer->term)
+            continue;
+        if (event->kind == HIVE_EVENT_CANDIDATE && strcmp(event->node, answer->peer) == 0)
+            break;
+        bool is_ballot = event->kind == HIVE_EVENT_WOULD_VOTE || event->kind == HIVE_EVENT_REFUSED;
+        if (is_ballot && strcmp(event->node, answer->node) == 0 && strcmp(event->peer, answer->peer) == 0)
+            return event;
+    }
+    return NULL;
+}
+
 size_t hive_story_why(const struct hive_story *story, const struct hive_event *event,
                       const struct hive_event **chain, size_t most)
 {
@@ -254,7 +268,8 @@ void hive_story_conclude(const struct hive_story *story, const struct hive_event
     if (event->kind != HIVE_EVENT_PRE_VOTE)
         return;
     for (const struct hive_event *later = event; later < story_end(story); later++) {
-        votes += later->kind == HIVE_EVENT_WOULD_VOTE && is_answer(later, event);
+        votes += later->kind == HIVE_EVENT_WOULD_VOTE && is_answer(later, event) &&
+                 !story_next_answer(story, later);
         if (later->kind == HIVE_EVENT_CANDIDATE && later->term == event->term)
             return;
     }

@@ -217,7 +217,7 @@ TEST(a_minority_gets_no_arrowheads_and_is_forgotten_in_the_next_election)
     hive_story_add(&story, &(struct hive_event){
                                .time_us = 1000000, .kind = HIVE_EVENT_CUT, .node = "q3", .peer = "q1, q2"});
     ADD(200, 3, PRE_VOTE, 1, 2);
-    expect(9, "of term 2: a minority tries in vain\n"
+    expect(9, "for term 2: a minority tries in vain\n"
               "         q1  q2  q3\n"
               " 0.0 ms  |   |   /     q3 is cut off\n"
               " 200 ms  ?...?...p  *o q3 asks whether it could win (pre-vote)\n"
@@ -246,6 +246,55 @@ TEST(votes_that_arrive_after_the_timeout_are_no_split_vote)
               " 0.0 ms  |   C-->|  *o q2 runs in term 2, votes for itself\n"
               " 1.0 ms  |   |<--Y  ** q3 votes for q2\n"
               " 2.0 ms  |   |   |     no winner in term 2: votes came too late\n");
+}
+
+TEST(a_slow_vote_has_a_row_of_its_own_and_keeps_it)
+{
+    begin();
+    add_for(HIVE_REASON_TRANSFER, 0, 2, HIVE_EVENT_CANDIDATE, 1, 2);
+    ADD(1, 3, VOTED, 2, 2);
+    ADD(2, 4, VOTED, 2, 2);
+    ADD(3, 2, LEADER, 0, 2);
+    ADD(4, 5, VOTED, 2, 2);
+    ADD(300, 1, VOTED, 2, 2);
+    for (int rows = 5; rows <= 8; rows++) {
+        struct election election = {0};
+        draw(&election, 5, rows);
+        assert_string_equal(election.lanes.rows[election.count - 1].text, "q1 votes for q2, which has won");
+        election_finish(&election);
+    }
+}
+
+TEST(a_pre_vote_counts_only_the_last_answer_of_each_voter)
+{
+    struct election election = {0};
+    begin();
+    ADD(0, 2, PRE_VOTE, 1, 2);
+    ADD(1, 3, WOULD_VOTE, 2, 2);
+    ADD(300, 4, WOULD_VOTE, 2, 2);
+    add_for(HIVE_REASON_HAS_LEADER, 301, 3, HIVE_EVENT_REFUSED, 2, 2);
+    draw(&election, 5, 20);
+    for (int i = 0; i < election.count; i++)
+        assert_in_range(election.lanes.rows[i].votes, 1, 2);
+    assert_true(election.has_failed);
+    election_finish(&election);
+    ADD(600, 3, WOULD_VOTE, 2, 2);
+    draw(&election, 5, 20);
+    assert_int_equal(election.lanes.rows[election.count - 1].votes, 3);
+    election_finish(&election);
+}
+
+TEST(a_title_does_not_name_the_term_that_a_pre_vote_asks_for)
+{
+    struct election election = {0};
+    char title[LANES_TEXT_BYTES];
+    begin();
+    add_for(HIVE_REASON_TIMED_OUT_BY_USER, 0, 2, HIVE_EVENT_CANDIDATE, 0, 2);
+    ADD(200, 2, PRE_VOTE, 0, 3);
+    draw(&election, 3, 20);
+    election_title(&election, title, sizeof title);
+    assert_string_equal(title, "of term 2: nobody won");
+    election_finish(&election);
 }
 
 #define ANY(most) (1 + (int)(hive_mix_next(&seed) % (unsigned)(most)))

@@ -216,7 +216,7 @@ static int64_t last_step_us(void)
     return time_us;
 }
 
-TEST(a_committed_write_takes_no_more_steps_for_whatever_reason_a_queen_catches_up)
+TEST(a_committed_write_takes_more_steps_only_for_a_queen_that_was_never_away)
 {
     enum { RESTARTED, RESUMED, SLOW, WAITING_IN_LINE, WIPED_FOLLOWER, WIPED_LEADER, REASONS };
     for (int reason = 0; reason < REASONS; reason++) {
@@ -248,7 +248,30 @@ TEST(a_committed_write_takes_no_more_steps_for_whatever_reason_a_queen_catches_u
             catch_up(3010, leader, queen, (uint64_t)leader);
         }
         ADD(3050, queen, COMMITTED, leader, ENTRY);
+        if (reason == SLOW || reason == WAITING_IN_LINE)
+            end_us = story.items[story.count - 1].time_us;
         assert_int_equal(last_step_us(), end_us);
+    }
+}
+
+TEST(a_slow_queen_has_a_row_of_its_own_and_keeps_it)
+{
+    begin();
+    append_at_q1(0);
+    ADD(1, 1, SENT, 3, ENTRY);
+    sync_at_q1(2);
+    commit_with_q2(2);
+    ADD(2050, 3, COMMITTED, 1, ENTRY);
+    ADD(2100, 1, BEHIND, 3, .term = 1, .from = 7);
+    ADD(4000, 1, STORED, 3, ENTRY, .voters = 1);
+    for (int rows = 4; rows <= 12; rows++) {
+        struct write_diagram write = {0};
+        draw(&write, 3, rows);
+        assert_string_equal(write.lanes.rows[write.count - 1].text, "q3 has it on disk: 3 of 3");
+        assert_null(write_step(&write, WRITE_BEHIND));
+        if (rows >= 8)
+            assert_int_equal(write_step(&write, WRITE_LEARN)->actors, LANES_BIT(1));
+        write_finish(&write);
     }
 }
 

@@ -147,6 +147,21 @@ TEST(a_write_takes_the_panel_and_the_replay_keys_until_the_next_election)
     assert_shows(scene, "ELECTION of term 3");
 }
 
+TEST(a_pre_vote_displaces_the_result_of_an_action_only_after_the_next_fault)
+{
+    elect(scene);
+    fixture_node(&scene->model, "q3")->health.leader[0] = '\0';
+    add(scene, 300, 3, HIVE_EVENT_PRE_VOTE, 1, 4);
+    go_to(scene, 5000);
+    assert_shows(scene, "ELECTION of term 3: q1 won");
+    write_at(scene, 1000, 1);
+    add(scene, 1300, 3, HIVE_EVENT_PRE_VOTE, 1, 4);
+    assert_shows(scene, "WRITE x=1");
+    add(scene, 2000, 3, HIVE_EVENT_CUT, 1, 0);
+    add(scene, 2300, 3, HIVE_EVENT_PRE_VOTE, 1, 4);
+    assert_shows(scene, "PRE-VOTE for term 4");
+}
+
 TEST(the_answer_of_a_queen_that_was_removed_meanwhile_is_shown)
 {
     struct hive_event event = {
@@ -308,6 +323,17 @@ static void see_role(struct model *model, int queen, enum hive_raft_state state,
     model_set_time(model, model->now_ms + 1000, model->unix_ms + 1000);
     struct hive_health health = {.ready = true, .mode = HIVE_MODE_QUEEN, .raft_state = state, .term = term};
     fixture_answer(model, model_node(model, fixture_address('q', queen, health.address)), &health, 800);
+}
+
+TEST(the_title_names_a_leader_that_the_candidate_does_not_reach)
+{
+    struct model *model = calm_model(scene, 3, 0);
+    see_role(model, 1, HIVE_RAFT_LEADER, 4);
+    see_role(model, 2, HIVE_RAFT_CANDIDATE, 5);
+    see_role(model, 1, HIVE_RAFT_LEADER, 4);
+    assert_shows(scene, "ELECTION of term 5: q1 still leads term 4");
+    see_role(model, 1, HIVE_RAFT_FOLLOWER, 5);
+    assert_shows(scene, "ELECTION of term 5: no winner yet");
 }
 
 TEST(a_long_election_is_not_blamed_on_the_leader_before_last)

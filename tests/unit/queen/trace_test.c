@@ -43,6 +43,17 @@ TEST(an_event_that_is_repeated_is_recorded_once)
     assert_int_equal(trace.event_count, 4);
 }
 
+TEST(each_change_of_the_answer_to_a_pre_vote_is_recorded)
+{
+    memset(&trace, 0, sizeof trace);
+    struct trace_event answer = {.term = 5, .peer = 1, .is_of_pre_vote = true};
+    for (int i = 0; i < 4; i++) {
+        answer.kind = i % 2 ? HIVE_EVENT_REFUSED : HIVE_EVENT_WOULD_VOTE;
+        assert_true(trace_add_event(&trace, &answer));
+        assert_false(trace_add_event(&trace, &answer));
+    }
+}
+
 TEST(losing_a_leader_again_is_no_repetition)
 {
     memset(&trace, 0, sizeof trace);
