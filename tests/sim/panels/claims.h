@@ -104,6 +104,15 @@ void claims_compare_stops(int64_t earlier_ms, int64_t later_ms);
 /* Judges the sentences of `launcher events`, and the conclusion of `launcher why` about each pre-vote. */
 void claims_check_story(const struct hive_story *story, int64_t settled_us);
 
+/* ---- claims_time.c ---- */
+
+/* Judge whether the time of the claim's row is much too late for one of the queens that it names. */
+void claims_check_write_time(const struct claim *claim, enum write_step_kind kind);
+void claims_check_election_time(const struct claim *claim, enum election_step_kind kind);
+
+/* Judges whether the diagram of a committed write has the copy of its slowest queen. */
+void claims_check_slowest_copy(const struct claim *claim, const struct write_diagram *write);
+
 /* ---- claims_screen.c ---- */
 
 /* Judges the header and the question that `key` has opened for the queen; 0: none is open. */

@@ -284,10 +284,32 @@ static bool is_winner(const struct claim *claim)
     return truth_winner(claim->numbers[0], &won_us) == claim_queen(claim->names[0]);
 }
 
+/* No queen is known to have run in the term. */
+static bool is_only_pre_vote(const struct claim *claim)
+{
+    EACH_QUEEN(queen, truth_candidates(claim->numbers[0]))
+        EACH_STATE(state, queen) {
+            if (state->term != claim->numbers[0])
+                continue;
+            if (claim_is_reported(claim, queen, state->time_us))
+                return false;
+            break;
+        }
+    return true;
+}
+
+static bool still_leads(const struct claim *claim)
+{
+    const struct truth_state *state = truth_at(claim_queen(claim->names[0]), claim->time_us);
+    return is_only_pre_vote(claim) && state->role == RAFT_LEADER && state->term == claim->numbers[1];
+}
+
 static const struct claim_rule title_rules[] = {
     {"of term %: @ won*", is_winner},
     {"of term %: nobody won*", has_no_winner},
-    {"of term %: (no winner yet|a minority tries in vain)*", has_no_winner_yet},
+    {"of term %: no winner yet*", has_no_winner_yet},
+    {"for term %: (no election has begun|a minority tries in vain)", is_only_pre_vote},
+    {"for term %: @ still leads term %", still_leads},
     {0},
 };
 
@@ -428,6 +450,36 @@ static void check_leaders(const struct claim *claim, const struct election_step 
     }
 }
 
+/* If the queen of a pre-vote has never run, no voter in the row may have refused it since. */
+static void check_support(const struct claim *claim)
+{
+    int candidate = claim_queen(claim->receivers);
+    if (truth_candidates(claim->term))
+        return;
+    EACH_QUEEN(voter, claim->actors) {
+        bool has_refused_since = false;
+        EACH_MESSAGE(message, voter, candidate) {
+            const struct raft_request_vote_reply *reply = &message->content.request_vote_reply;
+            if (message->content.type != RAFT_REQUEST_VOTE_REPLY || message->has_arrived ||
+                message->time_us <= claim->time_us)
+                continue;
+            has_refused_since |= reply->pre_vote && !reply->vote_granted &&
+                                 reply->refusal != RAFT_REFUSED_OLD_TERM &&
+                                 claim_is_reported(claim, voter, message->time_us);
+        }
+        claims_count("a supporter has not refused since", !has_refused_since, claim);
+    }
+}
+
+static bool has_running_leader(void)
+{
+    EACH_QUEEN(queen, truth_running()) {
+        if (truth_at(queen, truth.now_us)->role == RAFT_LEADER)
+            return true;
+    }
+    return false;
+}
+
 void claims_check_election(const struct election *election, bool is_of_launcher, bool is_whole)
 {
     char title[LANES_TEXT_BYTES], context[2 * LANES_TEXT_BYTES];
@@ -441,6 +493,11 @@ void claims_check_election(const struct election *election, bool is_of_launcher,
     const char *rounds = strstr(title, ", after ");
     if (!claims_judge(title_rules, &claim))
         claims_count("the title has a judge", false, &claim);
+    if (strncmp(title, "of term ", 8) == 0)
+        claims_count("the election of a title took place", truth_candidates(claim.numbers[0]), &claim);
+    if (!is_of_launcher && truth.has_asked_for_diagram && has_running_leader())
+        claims_count("a pre-vote does not displace the user's result", truth_candidates(claim.numbers[0]),
+                     &claim);
     if (strstr(title, " won in ")) {
         int64_t won_us;
         truth_winner(election->term, &won_us);
@@ -450,7 +507,7 @@ void claims_check_election(const struct election *election, bool is_of_launcher,
                      &claim);
     }
     if (rounds)
-        claims_count("the number of rounds", strtol(rounds + 8, NULL, 10) == count_rounds(election->term),
+        claims_count("the number of rounds", strtol(rounds + 8, NULL, 10) == count_rounds(claim.numbers[0]),
                      &claim);
     claim.voters = voters_of_step(&claim, election, NULL);
     if (claim.voters)
@@ -464,7 +521,10 @@ void claims_check_election(const struct election *election, bool is_of_launcher,
         claim.time_us = election->steps[i].time_us;
         claim.term = election->steps[i].term;
         claims_check_row(row_rules, &claim, claim.time_us);
+        claims_check_election_time(&claim, election->steps[i].kind);
         check_leaders(&claim, &election->steps[i]);
+        if (election->steps[i].kind == ELECTION_WOULD_VOTE)
+            check_support(&claim);
     }
 }
 

@@ -76,6 +76,24 @@ static bool has_cut_links(const struct claim *claim)
     return true;
 }
 
+static bool has_delayed_links(const struct claim *claim)
+{
+    EACH_QUEEN(queen, claim->names[0]) {
+        if (!truth_at(queen, claim->time_us)->delays)
+            return false;
+    }
+    return true;
+}
+
+static bool has_lossy_links(const struct claim *claim)
+{
+    EACH_QUEEN(queen, claim->names[0]) {
+        if (!truth_at(queen, claim->time_us)->losses)
+            return false;
+    }
+    return true;
+}
+
 /* The removal of a queen heals only the links to that queen. */
 static bool is_healed(const struct claim *claim)
 {
@@ -99,6 +117,8 @@ static const struct claim_rule fault_rules[] = {
     {"@ is (resumed|started)", is_back},
     {"@(, the leader,|) (is|are) cut off", is_cut_off},
     {"links of @ are cut", has_cut_links},
+    {"links of @ are delayed", has_delayed_links},
+    {"links of @ lose packets", has_lossy_links},
     {"links are healed", is_healed},
     {"@ (has no majority and |)steps down", steps_down},
     {0},
@@ -164,6 +184,12 @@ static bool is_right_line(enum lanes_line line, const struct truth_state *state)
     return line != LANES_LINE_DOWN && line != LANES_LINE_PAUSED;
 }
 
+/* Lasting faults can end several queens in one moment, whose rows then follow each other. */
+static bool is_crash(int queen, int64_t time_us)
+{
+    return truth_at(queen, time_us - 1)->is_up && !truth_at(queen, time_us)->is_up;
+}
+
 void claims_check_row(const struct claim_rule *rules, struct claim *claim, int64_t scene_us)
 {
     bool has_right_lines = true;
@@ -177,7 +203,8 @@ void claims_check_row(const struct claim_rule *rules, struct claim *claim, int64
         EACH_QUEEN(queen, claim_queens_of(claim, LANES_BIT(lane))) {
             if (line == LANES_LINE_UNKNOWN) /* only a former member may be left open */
                 has_right_lines &= is_address || !(truth.listed & TRUTH_BIT(queen));
-            else
+            else if (!strstr(claim->text, "goes down") || claim->actors & TRUTH_BIT(queen) ||
+                     !is_crash(queen, scene_us))
                 has_right_lines &= is_right_line(line, truth_at(queen, scene_us));
         }
     }

@@ -430,6 +430,7 @@ void claims_check_write(const struct write_diagram *write)
     if (!claims_judge(title_rules, &claim))
         claims_count("the title has a judge", false, &claim);
     check_end(&claim, write);
+    claims_check_slowest_copy(&claim, write);
     for (int i = 0; i < write->count; i++) {
         const struct write_step *step = &write->steps[i];
         claim.row = &write->lanes.rows[i];
@@ -439,6 +440,7 @@ void claims_check_write(const struct write_diagram *write)
             claim.time_us = step->event->time_us;
         claims_check_row(row_rules, &claim, step->time_us);
         claim.time_us = step->time_us;
+        claims_check_write_time(&claim, step->kind);
         check_labels(&claim, step);
         if (claim.row->votes && step->kind != WRITE_COMMIT)
             claims_count("the dots that count copies", is_right_count(&claim, (uint64_t)claim.row->votes),

@@ -8,6 +8,7 @@
 #include "queen/trace.h"
 #include "raft/configuration.h"
 #include "reports/replication_events.h"
+#include "sim/lasting.h"
 #include "sim/panels/truth.h"
 #include "sim/world.h"
 
@@ -173,16 +174,20 @@ static void list_names(uint64_t queens, char names[HIVE_EVENT_NODES_BYTES])
     }
 }
 
-void cluster_cut(uint64_t one, uint64_t other)
+static void add_link_event(enum hive_event_kind kind, uint64_t one, uint64_t other)
 {
-    struct hive_event event = {.kind = HIVE_EVENT_CUT};
-    one &= truth.listed;
-    other &= truth.listed;
+    struct hive_event event = {.kind = kind};
     list_names(one, event.node);
     list_names(other, event.peer);
-    if (!event.node[0] || !event.peer[0])
-        return;
-    add_event(event);
+    if (one && other)
+        add_event(event);
+}
+
+void cluster_cut(uint64_t one, uint64_t other)
+{
+    one &= truth.listed;
+    other &= truth.listed;
+    add_link_event(HIVE_EVENT_CUT, one, other);
     EACH_QUEEN(from, one)
         EACH_QUEEN(to, other)
             cluster.world->cut[from][to] = cluster.world->cut[to][from] = 1;
@@ -193,7 +198,41 @@ void cluster_heal(void)
 {
     add_event((struct hive_event){.kind = HIVE_EVENT_HEALED});
     memset(cluster.world->cut, 0, sizeof cluster.world->cut);
+    memset(cluster.world->lasting_delay_us, 0, sizeof cluster.world->lasting_delay_us);
+    EACH_QUEEN(queen, UINT64_MAX)
+        cluster.world->nodes[queen].lasting_disk_us = 0;
+    cluster.world->faulty_nodes = 0;
     truth_record(cluster.world);
+}
+
+/* Adds the launcher's events for the faults of the links between the queen and the `others`. */
+static void report_links(int queen, uint64_t others)
+{
+    const struct truth_state *state = truth_at(queen, truth.now_us);
+    add_link_event(HIVE_EVENT_CUT, TRUTH_BIT(queen), state->cuts & others);
+    add_link_event(HIVE_EVENT_DELAYED, TRUTH_BIT(queen), state->delays & others);
+    add_link_event(HIVE_EVENT_LOSSY, TRUTH_BIT(queen), state->losses & others);
+}
+
+void cluster_add_lasting_faults(struct sim_random *random)
+{
+    struct world *world = cluster.world;
+    lasting_faults_add(world, random, sim_random_chance(random, 700));
+    EACH_QUEEN(queen, ~truth.listed)
+        EACH_QUEEN(other, UINT64_MAX)
+            world->cut[queen][other] = world->cut[other][queen] = 0;
+    truth_record(world);
+    EACH_QUEEN(queen, UINT64_MAX) {
+        if (world->nodes[queen].stays_down && truth.listed & TRUTH_BIT(queen) &&
+            cluster.nodes[queen - 1].process.pid)
+            cluster_control(queen, HIVE_EVENT_DIED);
+        world->nodes[queen].stays_down = false; /* the user may start it */
+    }
+    uint64_t others = truth.listed;
+    EACH_QUEEN(queen, truth.listed & world->faulty_nodes >> 1) {
+        others &= ~TRUTH_BIT(queen);
+        report_links(queen, others);
+    }
 }
 
 /* ---- the queens ---- */

@@ -10,6 +10,7 @@
 
 #define CLUSTER_EVENTS 512 /* of one queen */
 
+struct sim_random;
 struct world;
 
 /* Lists the first members of the world, and gives all queens the same clock. */
@@ -35,6 +36,10 @@ void cluster_slow_down(int factor);
 /* Cuts the links between two sets of queens, or heals all links. */
 void cluster_cut(uint64_t one, uint64_t other);
 void cluster_heal(void);
+
+/* Adds a random set of lasting faults, with the launcher's events for them. A cut in only one direction is
+ * reported as a loss of packets. cluster_heal ends the faults of links and disks. */
+void cluster_add_lasting_faults(struct sim_random *random);
 
 /* The answer to GET /healthz of a queen that runs. Release it with hive_health_finish. */
 void cluster_health(int queen, struct hive_health *health);

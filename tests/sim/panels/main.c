@@ -1,7 +1,7 @@
 /* The simulator of panels. A user kills, pauses and separates one to nine simulated queens at random, and
  * writes in between, as with the keys of hivetop. In some runs, the user also adds, removes and wipes queens,
- * times them out, or turns slow motion on and off. After each poll, what hivetop shows is compared with what
- * the queens really did. */
+ * times them out, turns slow motion on and off, or works under lasting faults. After each poll, what hivetop
+ * shows is compared with what the queens really did. */
 #include <inttypes.h>
 #include <sys/param.h>
 
@@ -37,7 +37,7 @@ static struct user {
         bool is_redirected;
     } requests[TRUTH_WRITES];
     int64_t fault_us;
-    bool changes_members, uses_slow_motion, times_out;
+    bool changes_members, uses_slow_motion, times_out, has_lasting_faults;
     /* The queen whose removal the user waits for, or 0, and the end of that wait. */
     int leaving;
     int64_t removal_end_us;
@@ -48,6 +48,12 @@ static void run_until(struct world *world, int64_t until_us)
     while (world_step(world, until_us))
         continue;
     truth_record(world);
+}
+
+static void begin_action(void)
+{
+    truth.action_us = truth.now_us;
+    truth.has_asked_for_diagram = false;
 }
 
 /* ---- writes ---- */
@@ -93,6 +99,7 @@ static void write_to(struct world *world, int queen)
     int value = ++user.write_count;
     user.requests[value] = (struct request){.value = value, .queen = queen};
     truth.writes[value].sent_us = truth.now_us;
+    truth.has_asked_for_diagram = true;
     send_request(world, &user.requests[value]);
 }
 
@@ -163,8 +170,10 @@ static void time_out(struct world *world)
         if (node->state != NODE_UP || record->time_out_count == TRUTH_TIME_OUTS)
             continue;
         loop_enter(node);
-        if (queen_time_out(node->queen, &record->time_outs[record->time_out_count]) == RAFT_OK)
+        if (queen_time_out(node->queen, &record->time_outs[record->time_out_count]) == RAFT_OK) {
             record->time_out_count++;
+            truth.has_asked_for_diagram = true;
+        }
         loop_continue(node);
     }
     truth_record(world);
@@ -209,6 +218,7 @@ static void await_removal(struct world *world)
                       !(truth_at((int)leader->number, truth.now_us)->members & TRUTH_BIT(user.leaving));
     if (is_removed) {
         run_until(world, world->now_us + 1 + network_delay_us(world)); /* the answer is on its way */
+        begin_action();
         cluster_remove(user.leaving);
         run_until(world, world->now_us + 1); /* the truth has one state for each moment */
         user.fault_us = world->now_us;
@@ -227,10 +237,13 @@ static void toggle_slow_motion(void)
 static int64_t act(struct world *world)
 {
     uint64_t choice = sim_random_below(&user.random, 10);
+    begin_action();
     if (choice < 3) {
         write_to(world, choose_queen(world));
     } else {
-        if (user.changes_members && sim_random_chance(&user.random, 350))
+        if (user.has_lasting_faults && !world->faulty_nodes)
+            cluster_add_lasting_faults(&user.random);
+        else if (user.changes_members && sim_random_chance(&user.random, 350))
             change_members(world);
         else if (user.uses_slow_motion && sim_random_chance(&user.random, cluster_file()->slow ? 100 : 300))
             toggle_slow_motion();
@@ -245,8 +258,9 @@ static int64_t act(struct world *world)
     int64_t step_us = world->config.delay_max_us + world->config.disk_max_us + world->slow_motion_us;
     if (sim_random_chance(&user.random, choice < 3 ? 600 : 300))
         return sim_random_between(&user.random, 1, 3 * step_us);
-    int64_t pause_us =
-        sim_random_chance(&user.random, 80) ? 6000 * MS : sim_random_between(&user.random, 1, 1500 * MS);
+    int64_t pause_us = sim_random_chance(&user.random, world->faulty_nodes ? 250 : 80)
+                           ? 6000 * MS
+                           : sim_random_between(&user.random, 1, 1500 * MS);
     return cluster_file()->slow ? pause_us * slowness() / 2 : pause_us;
 }
 
@@ -255,7 +269,8 @@ static int64_t act(struct world *world)
 static bool is_settled(const struct world *world)
 {
     int64_t elections_us = 6 * world->config.raft.election_timeout_max_ms * MS * slowness();
-    return !world->drop_per_mille && world->now_us - user.fault_us > SETTLE_US + elections_us;
+    return !world->drop_per_mille && !world->faulty_nodes &&
+           world->now_us - user.fault_us > SETTLE_US + elections_us;
 }
 
 static void run(uint64_t seed)
@@ -273,6 +288,8 @@ static void run(uint64_t seed)
     user.uses_slow_motion = sim_random_chance(&user.random, 300) && !world->config.raft.read_lease;
     truth_begin(world, releases[sim_random_below(&user.random, sizeof releases / sizeof *releases)]);
     user.times_out = truth.release == TRUTH_CURRENT && sim_random_chance(&user.random, 700);
+    struct sim_random lasting = sim_random_stream(seed, 21);
+    user.has_lasting_faults = sim_random_chance(&lasting, 400);
     cluster_begin(world);
     while (!world_leader(world) || world->now_us < FOUNDING_US)
         run_until(world, world->now_us + 100 * MS);

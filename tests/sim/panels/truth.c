@@ -118,6 +118,18 @@ static void read_disk(const struct shadow *shadow, struct truth_state *state)
     }
 }
 
+static void read_links(const struct world *world, unsigned queen, struct truth_state *state)
+{
+    EACH_QUEEN(other, UINT64_MAX) {
+        if (world->cut[queen][other] && world->cut[other][queen])
+            state->cuts |= TRUTH_BIT(other);
+        else if (world->cut[queen][other] || world->cut[other][queen])
+            state->losses |= TRUTH_BIT(other);
+        if (world->lasting_delay_us[queen][other] || world->lasting_delay_us[other][queen])
+            state->delays |= TRUTH_BIT(other);
+    }
+}
+
 static void record_state(struct node *node)
 {
     struct truth_queen *queen = &truth.queens[node->number];
@@ -127,9 +139,7 @@ static void record_state(struct node *node)
     state.is_up = node->state == NODE_UP && node->replica;
     state.is_paused = node->is_paused;
     state.is_stopping = node->world->stopping == node;
-    for (int other = 1; other <= TRUTH_QUEENS; other++)
-        if (node->world->cut[node->number][other])
-            state.cuts |= TRUTH_BIT(other);
+    read_links(node->world, node->number, &state);
     if (state.is_up)
         read_raft(node, &state);
     if (node->shadow)

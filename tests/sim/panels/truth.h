@@ -25,8 +25,8 @@ struct truth_state {
     raft_index last, commit, last_on_disk;
     /* A bit for each write whose entry it has. */
     uint64_t in_log, on_disk;
-    /* The queens to which its links are cut. */
-    uint64_t cuts;
+    /* The queens to which its links are cut, cut in only one direction, and delayed. */
+    uint64_t cuts, losses, delays;
     /* The voters of its newest configuration, and those of them whose disks have not been wiped since. */
     uint64_t voters, intact_voters;
     /* All members of that configuration. */
@@ -92,6 +92,9 @@ struct truth {
     int64_t now_us, election_timeout_us;
     /* The time that slow motion adds to each message now. */
     int64_t slow_motion_us;
+    /* When the user last did something, and whether that was a write or a time-out. */
+    int64_t action_us;
+    bool has_asked_for_diagram;
     struct truth_queen queens[TRUTH_QUEENS + 1];
     /* By sender and receiver. */
     struct truth_link links[TRUTH_QUEENS + 1][TRUTH_QUEENS + 1];

@@ -95,5 +95,6 @@ def test_what_hivetop_shows_is_what_the_simulated_queens_did():
     # The report lists the claims that were checked. If one of these is missing, its sentence has changed.
     for claim in ("it on disk", "commits its own entry", "has caught up with", "agree on the duration", "{ stops once",
                   "queens %/%", "leader @, term", "the cluster survives", "No majority will be left",
-                  "each voter has a lane", "a win has the needed votes", "a removal is drawn as the cause"):
+                  "each voter has a lane", "a win has the needed votes", "a removal is drawn as the cause",
+                  "the time of a vote", "the copy of a slow queen", "the election of a title", "links of @ are delayed"):
         assert claim in done.stdout
