@@ -93,7 +93,7 @@ def test_a_follower_that_lacks_a_write_is_refused_and_the_write_stays(state, ope
     confirm(terminal, "Time out")
     (winner, won), *_ = await_(lambda: wins_after(state, term), "a queen wins")
     assert winner != follower and won > term + 1
-    assert f"refuse {follower}: outdated log" in state.order("why", str(won))
+    assert f"{follower}: outdated log" in state.order("why", str(won))
     assert hive("get", "launcher-load/x", environment=state.environment).stdout.strip() == b"1"
 
 

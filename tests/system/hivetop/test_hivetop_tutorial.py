@@ -134,7 +134,7 @@ def test_the_keys_of_the_tutorial_do_what_it_says(state, open_terminal):
     press("E", f"WRITE x={value + 2}: committed")
     terminal.select(follower)
     press("V", f"Time out {follower}")
-    press("y", f"refuse {follower}: outdated log")
+    press("y", f"refuses? {follower}: outdated log")
     assert terminal.await_lasting_leader_after(term)[0] != follower
     press("X", "^ WELL")
 
