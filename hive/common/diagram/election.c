@@ -320,6 +320,10 @@ static void add_answer(const struct search *search, const struct hive_event *eve
     answer->is_inferred = is_receipt && !scene_is_close(asked_us, asked_us, event->time_us);
     if (answer->time_us < asked_us)
         answer->time_us = asked_us;
+    /* An answer to an earlier pre-vote can stand in for its repetition, which the voter does not report. */
+    answer->span_us = answer->time_us - event->time_us;
+    if (request_for(kind) == ELECTION_PRE_VOTE && !scene_is_close(asked_us, event->time_us, asked_us))
+        answer->is_inferred = true;
 }
 
 /* Returns true if the queen of the event `follows` was started again since the win. It may even be a new

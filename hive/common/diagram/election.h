@@ -28,7 +28,7 @@ struct election_step {
     enum election_step_kind kind;
     /* The story's time, but never before the step that it answers, whatever the clocks were. */
     int64_t time_us;
-    /* If steps were merged into this one, the first of them was this much earlier. */
+    /* The first event that the step stands for was this much earlier. */
     int64_t span_us;
     /* The step is known only from other events, so its time is only its place in the order. */
     bool is_inferred;

@@ -234,13 +234,13 @@ static int merge(const struct election *election, const struct reduction *reduct
         at--;
     if (at < 0)
         return count;
-    int64_t first_us = kept[at].time_us - kept[at].span_us;
+    int64_t first_us = MIN(kept[at].time_us - kept[at].span_us, step->time_us - step->span_us);
     if (!scene_is_close(election->begin_us, first_us, step->time_us))
         return count;
     for (int between = at + 1; between < count; between++)
         if (must_follow(&kept[at], &kept[between]))
             return count;
-    step->span_us = MAX(step->span_us, step->time_us - first_us);
+    step->span_us = step->time_us - first_us;
     step->is_inferred |= kept[at].is_inferred;
     step->actors |= kept[at].actors;
     if (step->kind == ELECTION_CANDIDATE) /* one row cannot show whose request has reached whom */
