@@ -1,5 +1,5 @@
 /* Each turn of the loop acts on what is wanted of the nodes, writes the cluster file, answers requests, and
- * then waits for a signal, a request, an answer of a node or a deadline. Signals arrive through a signalfd,
+ * then waits for a signal, a request, an answer of a node or a deadline. Signals arrive through a queue,
  * so that nothing runs in a signal handler. */
 #include "daemon/event_loop.h"
 
@@ -9,13 +9,11 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <string.h>
-#include <sys/signalfd.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #include "base/state_place.h"
-#include "base/stop_signal.h"
 #include "daemon/leader_watch.h"
 #include "daemon/nodes.h"
 #include "daemon/operations.h"
@@ -44,7 +42,7 @@ struct event_loop {
     struct peer_ports peer_ports;
     struct traffic traffic;
     struct leader_watch leader_watch;
-    int signals; /* signalfd */
+    struct signal_queue signals;
     /* Standard output, if another program reads it (also a socket); -1: none does. */
     int pipe;
     enum hive_hangup hangup;
@@ -130,10 +128,6 @@ static int64_t save(struct event_loop *loop, int64_t now_ms)
     struct hive_error error;
     if (!nodes->is_changed)
         return INT64_MAX;
-    /* A sync can be slow. If a wrapper's copy of a signal were read late, it would count as a request. */
-    int64_t window_end_ms = nodes->ending_since_ms + STOP_SIGNAL_WINDOW_MS;
-    if (nodes->is_ending && !loop->has_ended && now_ms < window_end_ms)
-        return window_end_ms;
     if (now_ms < loop->save_again_ms)
         return loop->save_again_ms;
     if (cluster_is_there(nodes->cluster) && hive_cluster_file_save(nodes->cluster_file, &error)) {
@@ -160,13 +154,14 @@ static void take_children(struct event_loop *loop)
 
 static void take_signals(struct event_loop *loop)
 {
-    struct signalfd_siginfo taken;
-    while (read(loop->signals, &taken, sizeof taken) == sizeof taken) {
-        if (console_is_key(&loop->console, &taken))
+    struct queued_signal taken;
+    bool has_child_changed = false;
+    while (signal_queue_take(&loop->signals, &taken)) {
+        if (console_is_key(&loop->console, &taken.info))
             continue;
-        if (taken.ssi_signo == SIGCHLD) {
-            take_children(loop);
-        } else if (taken.ssi_signo == SIGHUP && loop->hangup == HIVE_HANGUP_REOPENS) {
+        if (taken.info.ssi_signo == SIGCHLD) {
+            has_child_changed = true;
+        } else if (taken.info.ssi_signo == SIGHUP && loop->hangup == HIVE_HANGUP_REOPENS) {
             if (loop->config->detach)
                 detach_reopen_log(loop->config->detach);
             nodes_reopen_logs(&loop->nodes);
@@ -174,6 +169,8 @@ static void take_signals(struct event_loop *loop)
             nodes_end(&loop->nodes);
         }
     }
+    if (has_child_changed) /* last, so that a Ctrl-C that has ended hivetop still counts as hivetop's key */
+        take_children(loop);
 }
 
 static void update_links(struct event_loop *loop, struct hive_error *error)
@@ -230,7 +227,7 @@ static void wait_for_events(struct event_loop *loop, int64_t due_ms)
     const struct peer_ports *ports = &loop->peer_ports;
     enum { OWN = 5 };
     struct pollfd descriptors[OWN + HIVE_QUEENS] = {
-        {.fd = loop->signals, .events = POLLIN},
+        {.fd = loop->signals.ready, .events = POLLIN},
         {.fd = control_descriptor(loop->control), .events = POLLIN},
         {.fd = detach ? detach->line : -1, .events = POLLIN},
         {.fd = loop->pipe}, /* an event: the reader has ended, as in `launcher | head` */
@@ -264,12 +261,13 @@ static int open_all(struct event_loop *loop, struct hive_error *error)
                    (S_ISFIFO(output.st_mode) || S_ISSOCK(output.st_mode)); /* Node.js gives sockets */
     loop->pipe = is_read ? STDOUT_FILENO : -1;
     loop->hangup = hive_process_hangup();
-    loop->signals = await_signals(NULL); /* before any thread starts, so that all inherit the mask */
+    int signals = await_signals(NULL); /* before any thread starts, so that all inherit the mask */
+    signal_queue_init(&loop->signals, signals);
     int result = nodes_open(&loop->nodes, config->cluster, config->command, config->report, error);
     if (result)
         return result;
-    if (loop->signals < 0)
-        return hive_error_set(error, loop->signals, "cannot make a signalfd: %s", strerror(-loop->signals));
+    if (signals < 0)
+        return hive_error_set(error, signals, "cannot make a signalfd: %s", strerror(-signals));
     char *socket_path = hive_cluster_file_path(loop->nodes.cluster_file, "control.sock");
     result = control_start(socket_path, &loop->control, error);
     free(socket_path);
@@ -298,7 +296,6 @@ enum hive_exit event_loop_run(const struct event_loop_config *config, struct hiv
     control_destroy(loop.control);
     nodes_close(&loop.nodes);
     report_stop_holding(config->report);
-    if (loop.signals >= 0)
-        close(loop.signals);
+    signal_queue_finish(&loop.signals);
     return loop.status;
 }

@@ -65,10 +65,10 @@ static int take_over_signals(const int *numbers, size_t count)
  * drone's wait for its programs. */
 static int next_signal(int signals)
 {
-    struct signalfd_siginfo taken;
-    if (read(signals, &taken, sizeof taken) != sizeof taken)
+    struct queued_signal taken = {.arrived_ms = hive_clock_monotonic_ms()};
+    if (read(signals, &taken.info, sizeof taken.info) != sizeof taken.info)
         return 0;
-    return record_end_signal(&taken, false) ? SIGINT : (int)taken.ssi_signo;
+    return record_end_signal(&taken, false) ? SIGINT : (int)taken.info.ssi_signo;
 }
 
 /* ---- the relay ---- */

@@ -64,24 +64,26 @@ int await_signals(sigset_t *before)
     return descriptor < 0 ? -errno : descriptor;
 }
 
-bool record_end_signal(const struct signalfd_siginfo *taken, bool is_ending)
+bool record_end_signal(const struct queued_signal *taken, bool is_ending)
 {
-    if (taken->ssi_signo != SIGINT && taken->ssi_signo != SIGTERM)
+    if (taken->info.ssi_signo != SIGINT && taken->info.ssi_signo != SIGTERM)
         return false;
-    return stop_signal_record((int)taken->ssi_signo, taken->ssi_code, is_ending);
+    return stop_signal_record_at((int)taken->info.ssi_signo, taken->info.ssi_code, is_ending,
+                                 taken->arrived_ms);
 }
 
-bool forward_signals(int signals, struct hive_process launcher, bool *is_ending)
+bool forward_signals(struct signal_queue *signals, struct hive_process launcher, bool *is_ending)
 {
-    struct signalfd_siginfo taken;
+    struct queued_signal taken;
     bool was_closed = false;
-    while (read(signals, &taken, sizeof taken) == sizeof taken) {
-        if (taken.ssi_signo == SIGCHLD)
+    while (signal_queue_take(signals, &taken)) {
+        if (taken.info.ssi_signo == SIGCHLD)
             continue;
-        was_closed |= taken.ssi_signo == SIGHUP;
+        was_closed |= taken.info.ssi_signo == SIGHUP;
         if (record_end_signal(&taken, *is_ending))
             stop_signal_send_second(launcher);
-        else if (taken.ssi_signo == SIGINT && !*is_ending) /* only the launcher knows if it is stopping */
+        else if (taken.info.ssi_signo == SIGINT &&
+                 !*is_ending) /* only the launcher knows if it is stopping */
             hive_process_signal(launcher, SIGINT);
         else
             stop_signal_send(launcher);

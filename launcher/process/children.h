@@ -4,11 +4,11 @@
 
 #include <signal.h>
 #include <stdbool.h>
-#include <sys/signalfd.h>
 
 #include "base/spawn.h"
 #include "hive/error.h"
 #include "hive/process.h"
+#include "process/signal_queue.h"
 
 /* The path of the program NAME in the launcher's own directory; the caller owns it. */
 char *spawn_path_beside(const char *name);
@@ -27,10 +27,10 @@ int await_signals(sigset_t *before);
 
 /* Records a signal that this process has received. Returns true if the signal is the user's second request
  * to stop (see base/stop_signal.h). `is_ending`: the stop has already begun. */
-bool record_end_signal(const struct signalfd_siginfo *taken, bool is_ending);
+bool record_end_signal(const struct queued_signal *taken, bool is_ending);
 
 /* Forwards Ctrl-C and the like, which `signals` has received, to a launcher. A closed terminal (SIGHUP)
  * does not count as a second request to end. True if the terminal was closed. */
-bool forward_signals(int signals, struct hive_process launcher, bool *is_ending);
+bool forward_signals(struct signal_queue *signals, struct hive_process launcher, bool *is_ending);
 
 #endif

@@ -36,10 +36,10 @@ static int exit_of(pid_t pid)
 
 /* Waits until the cluster is ready, for as long as that takes: queens may have long logs to read. False: the
  * launcher has ended. */
-static bool await_ready(pid_t pid, int line, int signals, char name[HIVE_NAME_BYTES])
+static bool await_ready(pid_t pid, int line, struct signal_queue *signals, char name[HIVE_NAME_BYTES])
 {
     const struct hive_process launcher = hive_process_of(pid);
-    struct pollfd polled[] = {{.fd = line, .events = POLLIN}, {.fd = signals, .events = POLLIN}};
+    struct pollfd polled[] = {{.fd = line, .events = POLLIN}, {.fd = signals->ready, .events = POLLIN}};
     bool is_ending = false;
     while (!polled[0].revents) {
         poll(polled, 2, -1);
@@ -74,6 +74,8 @@ bool detach_begin(struct detach *detach, int *status, char name[HIVE_NAME_BYTES]
     int signals = await_signals(&before);
     int output = detach->is_quiet ? memfd_create("start", MFD_CLOEXEC) : -1;
     pid_t pid = fork();
+    if (pid < 0)
+        fprintf(stderr, "launcher: cannot fork: %s\n", strerror(errno));
     if (pid == 0) {
         sigprocmask(SIG_SETMASK, &before, NULL);
         if (output >= 0) {
@@ -87,12 +89,12 @@ bool detach_begin(struct detach *detach, int *status, char name[HIVE_NAME_BYTES]
         return true;
     }
     close(ends[1]);
+    struct signal_queue queue;
+    signal_queue_init(&queue, signals);
     detach->line = ends[0];
-    if (pid < 0)
-        fprintf(stderr, "launcher: cannot fork: %s\n", strerror(errno));
-    else if (await_ready(pid, detach->line, signals, name))
+    if (pid > 0 && await_ready(pid, detach->line, &queue, name))
         *status = HIVE_EXIT_OK;
-    else
+    else if (pid > 0)
         *status = exit_of(pid);
     if (*status != HIVE_EXIT_OK || !detach->is_held)
         detach_release(detach);
@@ -100,7 +102,7 @@ bool detach_begin(struct detach *detach, int *status, char name[HIVE_NAME_BYTES]
         print_output(output);
     if (output >= 0)
         close(output);
-    close(signals);
+    signal_queue_finish(&queue);
     sigprocmask(SIG_SETMASK, &before, NULL);
     return false;
 }

@@ -1,10 +1,12 @@
 /* The launcher kills drones that are stuck, so a drone that still runs is waiting for its programs. */
 #include "process/ending.h"
 
+#include <poll.h>
 #include <signal.h>
 
 #include "base/stop_signal.h"
 #include "hive/clock.h"
+#include "process/children.h"
 
 #define LOOK_MS    10
 #define REPORT_MS  1000
@@ -35,10 +37,11 @@ static bool report_nodes(const char *cluster, int64_t waited_ms, bool is_quiet)
     return has_drones;
 }
 
-/* Handles a SIGINT with this si_code. The first one of a wait only prints a message. */
-static void take_interrupt(const struct hive_cluster_file *cluster_file, int code, bool is_first)
+/* Handles a SIGINT. The first one of a wait only prints a message. */
+static void take_interrupt(const struct hive_cluster_file *cluster_file, const struct queued_signal *taken,
+                           bool is_first)
 {
-    bool is_second = stop_signal_record(SIGINT, code, false);
+    bool is_second = record_end_signal(taken, false);
     if (is_first)
         fprintf(stderr, "%s is stopping; a second Ctrl-C kills its nodes and programs\n", cluster_file->name);
     else if (is_second)
@@ -50,15 +53,18 @@ bool ending_await(const struct hive_cluster_file *cluster_file, bool is_quiet)
     int64_t began_ms = hive_clock_monotonic_ms(), waited_ms = 0, limit_ms = TIMEOUT_MS;
     struct sigaction action;
     sigset_t interrupt, before;
+    struct signal_queue signals;
     int interrupts = 0;
     sigemptyset(&interrupt);
     if (sigaction(SIGINT, NULL, &action) == 0 && action.sa_handler != SIG_IGN)
         sigaddset(&interrupt, SIGINT);
     sigprocmask(SIG_BLOCK, &interrupt, &before);
+    signal_queue_init(&signals, signalfd(-1, &interrupt, SFD_CLOEXEC | SFD_NONBLOCK));
     while (waited_ms < limit_ms && hive_process_is_alive(cluster_file->launcher)) {
-        siginfo_t taken;
-        if (sigtimedwait(&interrupt, &taken, &(struct timespec){.tv_nsec = LOOK_MS * 1000000L}) == SIGINT)
-            take_interrupt(cluster_file, taken.si_code, ++interrupts == 1);
+        struct queued_signal taken;
+        poll(NULL, 0, LOOK_MS);
+        while (signal_queue_take(&signals, &taken))
+            take_interrupt(cluster_file, &taken, ++interrupts == 1);
         if (hive_clock_monotonic_ms() < began_ms + waited_ms + REPORT_MS)
             continue;
         waited_ms += REPORT_MS;
@@ -66,6 +72,7 @@ bool ending_await(const struct hive_cluster_file *cluster_file, bool is_quiet)
         if (has_drones && cluster_file->keep && !hive_process_is_stopped(cluster_file->launcher))
             limit_ms = waited_ms + TIMEOUT_MS;
     }
+    signal_queue_finish(&signals);
     sigprocmask(SIG_SETMASK, &before, NULL);
     return !hive_process_is_alive(cluster_file->launcher);
 }

@@ -6,7 +6,6 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/signalfd.h>
 #include <sys/wait.h>
 #include <termios.h>
 #include <unistd.h>
@@ -24,7 +23,7 @@
 
 struct top {
     struct console *console;
-    int signals; /* signalfd */
+    struct signal_queue *signals;
     /* hivetop got SIGTERM, and gets SIGKILL at this time (monotonic). */
     bool is_ending;
     int64_t kill_at_ms;
@@ -42,9 +41,9 @@ static void end_hivetop(struct top *top, bool by_force)
 
 static void take_signals(struct top *top)
 {
-    struct signalfd_siginfo taken;
-    while (read(top->signals, &taken, sizeof taken) == sizeof taken) {
-        if (taken.ssi_signo == SIGCHLD || console_is_key(top->console, &taken))
+    struct queued_signal taken;
+    while (signal_queue_take(top->signals, &taken)) {
+        if (taken.info.ssi_signo == SIGCHLD || console_is_key(top->console, &taken.info))
             continue;
         if (record_end_signal(&taken, top->is_ending) || !top->is_ending)
             end_hivetop(top, top->is_ending);
@@ -55,7 +54,7 @@ static void take_signals(struct top *top)
 static int await_hivetop(struct top *top, int line)
 {
     int status;
-    struct pollfd polled[] = {{.fd = top->signals, .events = POLLIN}, {.fd = line}};
+    struct pollfd polled[] = {{.fd = top->signals->ready, .events = POLLIN}, {.fd = line}};
     while (waitpid(top->console->hivetop.pid, &status, WNOHANG) == 0) {
         int64_t left_ms = top->is_ending ? top->kill_at_ms - hive_clock_monotonic_ms() : -1;
         if (top->is_ending && left_ms <= 0) {
@@ -77,7 +76,7 @@ static int await_hivetop(struct top *top, int line)
 /* ---- its messages ---- */
 
 /* Shows hivetop if Enter was pressed. False: this process was asked to end meanwhile. */
-static bool take_key(struct console *console, int signals)
+static bool take_key(struct console *console, struct signal_queue *signals)
 {
     struct top top = {.console = console, .signals = signals};
     console_take_key(console);
@@ -97,7 +96,9 @@ static int follow(const struct hive_cluster_file *cluster_file, int64_t lines, b
     struct log_follow changes;
     struct tmux_keep windows;
     struct console console = {.cluster = cluster_file->name};
-    int signals = await_signals(NULL), status = HIVE_EXIT_OK;
+    struct signal_queue signals;
+    int status = HIVE_EXIT_OK;
+    signal_queue_init(&signals, await_signals(NULL));
     log_print_init(&print, false, 0);
     log_set_init(&set, cluster_file, &names);
     log_follow_begin(&changes, cluster_file);
@@ -118,10 +119,11 @@ static int follow(const struct hive_cluster_file *cluster_file, int64_t lines, b
             break;
         if (log_follow_has_new_cluster_file(&changes))
             tmux_keep_update(&windows, cluster_file);
-        goes_on = log_follow_wait(&changes, signals, is_ending ? -1 : console_offer(&console));
-        goes_on &= !forward_signals(signals, cluster_file->launcher, &is_ending);
-        goes_on = goes_on && (is_ending || take_key(&console, signals));
+        goes_on = log_follow_wait(&changes, signals.ready, is_ending ? -1 : console_offer(&console));
+        goes_on &= !forward_signals(&signals, cluster_file->launcher, &is_ending);
+        goes_on = goes_on && (is_ending || take_key(&console, &signals));
     }
+    signal_queue_finish(&signals);
     if (hive_process_is_alive(cluster_file->launcher)) { /* its output was closed, but it still runs */
         if (!is_ending)
             stop_signal_send(cluster_file->launcher);
@@ -145,7 +147,8 @@ int foreground_run(const struct hive_cluster_file *cluster_file, int64_t lines)
 int top_run(const char *cluster, struct detach *detach)
 {
     struct console console = {.cluster = cluster};
-    struct top top = {.console = &console};
+    struct signal_queue signals;
+    struct top top = {.console = &console, .signals = &signals};
     bool has_terminal = isatty(STDOUT_FILENO) && isatty(STDIN_FILENO);
     struct hive_error error = {0};
     struct hive_cluster_file cluster_file;
@@ -155,7 +158,7 @@ int top_run(const char *cluster, struct detach *detach)
         hive_options_print_error(&error);
         return HIVE_EXIT_FAILED; /* the cluster ends with this process */
     }
-    top.signals = await_signals(&before);
+    signal_queue_init(&signals, await_signals(&before));
     /* Ctrl-\ waits for the end of hivetop, which cannot restore the terminal once the shell has it. */
     sigemptyset(&quit);
     sigaddset(&quit, SIGQUIT);
@@ -163,7 +166,7 @@ int top_run(const char *cluster, struct detach *detach)
     result = console_start_hivetop(&console, has_terminal ? "--ends-cluster" : "--once", &error);
     if (!result)
         status = await_hivetop(&top, detach->line);
-    close(top.signals);
+    signal_queue_finish(&signals);
     sigprocmask(SIG_SETMASK, &before, NULL);
 
     int number = !result && WIFSIGNALED(status) ? WTERMSIG(status) : 0,

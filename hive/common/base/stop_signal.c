@@ -35,15 +35,20 @@ bool stop_requests_add(struct stop_requests *requests, int number, int code, boo
     return was_requested || (is_stopping && number == SIGINT && !is_with_own);
 }
 
-bool stop_signal_record(int number, int code, bool is_stopping)
+bool stop_signal_record_at(int number, int code, bool is_stopping, int64_t arrived_ms)
 {
     static struct stop_requests requests;
     static atomic_flag is_busy = ATOMIC_FLAG_INIT;
     if (atomic_flag_test_and_set(&is_busy))
         return false; /* another handler is recording a signal, so both belong to one request */
-    bool is_second = stop_requests_add(&requests, number, code, is_stopping, hive_clock_monotonic_ms());
+    bool is_second = stop_requests_add(&requests, number, code, is_stopping, arrived_ms);
     atomic_flag_clear(&is_busy);
     return is_second;
+}
+
+bool stop_signal_record(int number, int code, bool is_stopping)
+{
+    return stop_signal_record_at(number, code, is_stopping, hive_clock_monotonic_ms());
 }
 
 static void (*request_handler)(int number);

@@ -44,6 +44,8 @@ bool stop_requests_add(struct stop_requests *requests, int number, int code, boo
 /* Calls stop_requests_add for the requests of this process and the present time, so call it as soon as the
  * signal has arrived. Async-signal-safe and thread-safe. */
 bool stop_signal_record(int number, int code, bool is_stopping);
+/* The same for a signal that has arrived at the monotonic time `arrived_ms`. */
+bool stop_signal_record_at(int number, int code, bool is_stopping, int64_t arrived_ms);
 
 /* Makes the signal `number` call `handler`. A second request then ends the process, by that signal. A
  * process has one such handler for all signals. */

@@ -14,6 +14,7 @@ import pytest
 from cluster import HIVE, PATIENCE_S, await_
 from hosts import as_process_1
 from launched import LAUNCHER
+from preload import build_library
 from processes import has_signal, is_alive, kill_processes_with, pause_between_requests, processes_with
 from programs import run
 from stoppable import stoppable
@@ -194,6 +195,61 @@ def test_chaos_removes_its_faults_after_a_copy_of_a_signal(state):
     chaos.await_end()
     assert "all faults removed" in chaos.text
     assert [node["state"] for node in state.ledger()["nodes"]] == ["running"] * 3
+
+
+# ---- a launcher that is busy ----
+
+# Each sync of the launcher lasts for as long as the file "stalled" exists. As in a real sync, no signal handler runs.
+STALLED_DISK = r"""
+#define _GNU_SOURCE
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+int fsync(int file)
+{
+    sigset_t all, before;
+    int folder = strcmp(program_invocation_short_name, "launcher") ? -1 : open(getenv("HIVE_TEST_SHOP"), O_PATH);
+    sigfillset(&all);
+    sigprocmask(SIG_BLOCK, &all, &before);
+    for (; faccessat(folder, "stalled", F_OK, 0) == 0; usleep(5000))
+        mkdirat(folder, "syncing", 0700);
+    sigprocmask(SIG_SETMASK, &before, NULL);
+    close(folder);
+    return syscall(SYS_fsync, file);
+}
+"""
+
+
+@pytest.mark.parametrize("requests", [1, 2])
+@pytest.mark.parametrize("sync_begins", ["before", "between"])
+@pytest.mark.parametrize("drone", ["runs", "killed"])
+def test_a_slow_sync_does_not_change_the_count_of_requests(shop, drone, sync_begins, requests):
+    shop.state.environment.update(LD_PRELOAD=build_library(shop.folder, "disk", STALLED_DISK), ASAN_OPTIONS="verify_asan_link_order=0")
+    shop.start()
+    shop.deploy(SAVE_S if requests == 1 else 600, 600)
+    if drone == "killed":
+        shop.run("launcher kill d1")
+    launcher, queen = shop.state.ledger("shop")["launcher"]["pid"], shop.state.node("q1", "shop")["pid"]
+    (shop.folder / "stalled").touch()
+    if sync_begins == "before":
+        os.kill(queen, signal.SIGSTOP)  # the launcher records that in its file
+        await_((shop.folder / "syncing").exists, "the launcher waits for the disk")
+    if requests == 1:
+        send_with_copy(launcher, signal.SIGTERM)
+    else:
+        send_and_await(launcher, signal.SIGTERM)
+        pause_between_requests()
+        send_and_await(launcher, signal.SIGTERM)
+    await_((shop.folder / "syncing").exists, "the launcher waits for the disk")
+    pause_between_requests()
+    (shop.folder / "stalled").unlink()
+    assert shop.has_saved() == (requests == 1)
 
 
 # ---- second requests ----
