@@ -24,7 +24,7 @@
 static void publish(struct nodes *nodes, const char *name, char *text)
 {
     bool is_data_kept = nodes->cluster_file->keep || !nodes->is_ending;
-    warnings_publish(nodes->warnings, nodes->report, name, text, is_data_kept);
+    warnings_publish(nodes->warnings, nodes->cluster_file, nodes->report, name, text, is_data_kept);
 }
 
 size_t stopper_check(struct nodes *nodes, size_t i)
@@ -92,7 +92,7 @@ static bool has_own_directory(const struct hive_strings *arguments)
 static bool needs_stopper(struct nodes *nodes, size_t i)
 {
     const struct hive_cluster_file_node *node = &nodes->cluster_file->nodes[i];
-    if (has_own_directory(&nodes->command->drone_arguments))
+    if (!node_command_is_own(node, nodes->command) || has_own_directory(&nodes->command->drone_arguments))
         warn_of_unknown(nodes, i, "the drone does not use the launcher's data directory");
     if (!node->host)
         return stopper_check(nodes, i) > 0;

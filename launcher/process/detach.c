@@ -150,7 +150,7 @@ void detach_print(const char *cluster)
 /* Sends everything that this process prints to logs/launcher.log; if that fails, nowhere. */
 static void open_log(struct detach *detach)
 {
-    char *path = hive_cluster_file_path(detach->cluster_file, "logs/launcher.log");
+    char *path = hive_cluster_file_path(detach->cluster_file, REPORT_LOG);
     int nothing = open("/dev/null", O_RDONLY | O_CLOEXEC);
     fflush(stdout);
     dup2(nothing, STDIN_FILENO);

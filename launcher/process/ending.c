@@ -12,9 +12,9 @@
 #define REPORT_MS  1000
 #define TIMEOUT_MS 30000 /* more than drones, queens and hosts get together, without grace periods */
 
-/* Prints which nodes of the cluster still run, and returns true if a drone is among them. With `is_quiet`, it
- * prints only if drones of a cluster that keeps its data still run. */
-static bool report_nodes(const char *cluster, int64_t waited_ms, bool is_quiet)
+/* Prints which nodes of the cluster still run, if `progress` calls for that. Returns true if a drone is among
+ * them. */
+static bool report_nodes(const char *cluster, int64_t waited_ms, enum ending_progress progress)
 {
     struct hive_cluster_file now;
     struct hive_buffer names = {0};
@@ -28,7 +28,7 @@ static bool report_nodes(const char *cluster, int64_t waited_ms, bool is_quiet)
         has_drones |= now.nodes[i].role == HIVE_ROLE_DRONE;
     }
     bool explains = has_drones && now.keep && waited_ms == REPORT_MS;
-    if (!is_quiet || (has_drones && now.keep))
+    if (progress == ENDING_PRINTS_ALWAYS || (progress == ENDING_PRINTS_GRACE && has_drones && now.keep))
         fprintf(stderr, "waiting for %s (%lld s)%s\n", names.size ? names.data : "the launcher",
                 (long long)(waited_ms / 1000),
                 explains ? ": programs get their grace period; Ctrl-C twice kills them" : "");
@@ -48,7 +48,7 @@ static void take_interrupt(const struct hive_cluster_file *cluster_file, const s
         stop_signal_send_second(cluster_file->launcher);
 }
 
-bool ending_await(const struct hive_cluster_file *cluster_file, bool is_quiet)
+bool ending_await(const struct hive_cluster_file *cluster_file, enum ending_progress progress)
 {
     int64_t began_ms = hive_clock_monotonic_ms(), waited_ms = 0, limit_ms = TIMEOUT_MS;
     struct sigaction action;
@@ -68,8 +68,8 @@ bool ending_await(const struct hive_cluster_file *cluster_file, bool is_quiet)
         if (hive_clock_monotonic_ms() < began_ms + waited_ms + REPORT_MS)
             continue;
         waited_ms += REPORT_MS;
-        bool has_drones = report_nodes(cluster_file->name, waited_ms, is_quiet);
-        if (has_drones && cluster_file->keep && !hive_process_is_stopped(cluster_file->launcher))
+        bool has_drones = report_nodes(cluster_file->name, waited_ms, progress);
+        if (has_drones && !hive_process_is_stopped(cluster_file->launcher))
             limit_ms = waited_ms + TIMEOUT_MS;
     }
     signal_queue_finish(&signals);

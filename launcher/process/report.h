@@ -8,6 +8,9 @@
 
 #include "hive/buffer.h"
 
+/* The launcher's log, in the cluster's directory. */
+#define REPORT_LOG "logs/launcher.log"
+
 enum report_tone {
     REPORT_PLAIN,
     REPORT_GOOD, /* up, ready */

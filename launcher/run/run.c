@@ -170,7 +170,7 @@ static int use_cluster(const struct start *start, const char *cluster)
                      : run_command((const struct run *)start, &cluster_file, &target, &command);
     int warnings = warnings_open(cluster_file.launcher);
     if (!stop_signal_send(cluster_file.launcher))
-        ending_await(&cluster_file, true);
+        ending_await(&cluster_file, ENDING_PRINTS_GRACE);
     warnings_print(warnings);
     command_finish(&command);
     hive_target_finish(&target);

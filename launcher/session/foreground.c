@@ -127,7 +127,7 @@ static int follow(const struct hive_cluster_file *cluster_file, int64_t lines, b
     if (hive_process_is_alive(cluster_file->launcher)) { /* its output was closed, but it still runs */
         if (!is_ending)
             stop_signal_send(cluster_file->launcher);
-        if (!ending_await(cluster_file, true))
+        if (!ending_await(cluster_file, ENDING_PRINTS_GRACE))
             status = HIVE_EXIT_UNKNOWN;
     }
     printf("%s has ended\n", cluster_file->name);

@@ -420,7 +420,7 @@ static int show_session(const struct tmux *tmux)
     /* "on", and no clients: the server is just ending. */
     bool is_left = tmux_call_run(&words, state, sizeof state, &gone) == 0 && strcmp(state, "on") != 0;
     free(target);
-    bool has_ended = !result && !is_left && ending_await(cluster_file, true);
+    bool has_ended = !result && !is_left && ending_await(cluster_file, ENDING_PRINTS_GRACE);
     warnings_print(warnings); /* the launcher's window is gone */
     if (result)
         return result;
@@ -453,7 +453,7 @@ int tmux_run(const char *cluster)
     if (result) {
         tmux_close(&cluster_file);
         stop_signal_send(cluster_file.launcher);
-        ending_await(&cluster_file, true);
+        ending_await(&cluster_file, ENDING_PRINTS_GRACE);
     } else if (is_inside) {
         printf("%s is in the windows '%s' and 'launcher'; Ctrl-C in the latter ends it\n", cluster, cluster);
     } else if (isatty(STDIN_FILENO) && isatty(STDOUT_FILENO)) {
@@ -502,7 +502,7 @@ int tmux_run_top_pane(const struct hive_cluster_file *cluster_file)
     if (status == 0) { /* the window of the launcher then closes all others */
         printf("ending %s\n", cluster_file->name);
         stop_signal_send(cluster_file->launcher);
-        ending_await(cluster_file, true);
+        ending_await(cluster_file, ENDING_PRINTS_GRACE);
     }
     words_free(words.items);
     tmux_finish(&tmux);

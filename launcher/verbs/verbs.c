@@ -424,6 +424,8 @@ int node_run(struct verb *verb)
     int warnings = warnings_open(verb->cluster_file.launcher);
     int status = (int)change_nodes(verb, changes[i].verb);
     warnings_print(warnings);
+    if (changes[i].verb == CONTROL_RESTART)
+        warnings_report_unread(warnings, &verb->cluster_file);
     return status;
 }
 
@@ -511,7 +513,7 @@ static enum hive_exit stop_cluster(const struct verb *verb)
     enum hive_exit status = send_request(verb, &(struct control_request){.verb = CONTROL_END}, NULL);
     if (status != HIVE_EXIT_OK)
         return status;
-    if (ending_await(cluster_file, false)) {
+    if (ending_await(cluster_file, verb->is_quiet ? ENDING_PRINTS_NEVER : ENDING_PRINTS_ALWAYS)) {
         report_end(cluster_file);
         return HIVE_EXIT_OK;
     }
@@ -525,6 +527,7 @@ int stop_run(struct verb *verb)
     int warnings = warnings_open(verb->cluster_file.launcher);
     int status = (int)(verb->words.count ? change_nodes(verb, CONTROL_STOP) : stop_cluster(verb));
     warnings_print(warnings);
+    warnings_report_unread(warnings, &verb->cluster_file);
     if (status == HIVE_EXIT_OK && verb->words.count && strcasecmp(verb->words.items[0], "all") == 0)
         puts("the cluster goes on without nodes: 'launcher restart all' starts them, 'launcher stop' "
              "ends it");

@@ -16,7 +16,8 @@ import subprocess
 import time
 
 import pytest
-from cluster import PATIENCE_S, await_
+from cluster import HIVE, PATIENCE_S, await_
+from launched import LAUNCHER
 from processes import is_alive
 from releases import V1_8_2
 from ssh_hosts import SshHosts
@@ -162,6 +163,47 @@ def test_a_launcher_whose_output_is_discarded_still_warns(shop):
     check_end(shop, finish(launcher), "too-long")
 
 
+@pytest.mark.slow
+def test_stop_waits_for_a_long_grace_period_in_a_cluster_without_a_name(shop):
+    shop.state.order(*shop.state.with_own_ports(SHAPE[2:]), "--detach", "--drone-args", "--max-grace 2m")
+    shop.deploy(34, 120)
+    stop = shop.begin("launcher stop")
+    stop.wait(34 + PATIENCE_S)
+    check_end(shop, finish(stop), "fits")
+
+
+def test_a_quiet_stop_prints_nothing_while_it_waits(shop):
+    shop.start()
+    shop.deploy(2.5, 120)
+    result = shop.state.run("stop", "--quiet")
+    assert (result.returncode, result.stdout, result.stderr) == (0, "", "") and shop.has_saved()
+
+
+@pytest.mark.parametrize("save", ["fits", "too-long"])
+def test_the_log_has_the_warning_if_ctrl_c_also_ends_the_reader_of_the_output(shop, save):
+    pipeline = shop.begin(f"launcher {shlex.join(shop.state.with_own_ports(SHAPE))} 2>&1 | env --default-signal tee output")
+    try:
+        await_(lambda: "ready in" in (shop.folder / "output").read_text(), "the cluster runs")
+        launcher = shop.state.ledger("shop")["launcher"]["pid"]
+        shop.deploy(*SAVES_S[save])
+    finally:
+        os.kill(shop.state.ledger("shop")["launcher"]["pid"], signal.SIGINT)
+        os.killpg(pipeline.pid, signal.SIGPIPE)  # the launcher ignores it
+    pipeline.communicate(timeout=3 * PATIENCE_S)
+    await_(lambda: not is_alive(launcher), "the launcher has ended", 3 * PATIENCE_S)
+    check_end(shop, shop.state.run("logs", "launcher", "--cluster", "shop").stdout.splitlines(), save)
+
+
+@pytest.mark.needs("root")
+@pytest.mark.parametrize("words", ["stop", "stop d1", "restart d1"])
+def test_a_command_with_another_group_names_the_log_with_the_warnings(shop, words):
+    shop.start()
+    shop.deploy(*SAVES_S["too-long"])
+    (warning,) = finish(shop.begin(f"setpriv --regid 1 --keep-groups --bounding-set -sys_ptrace --inh-caps -all {LAUNCHER} {words}"))
+    advice = re.search("cannot read .* see '(launcher logs .*)'", warning)[1]
+    check_end(shop, shop.run(f"{advice} >&2"), "too-long")
+
+
 # ---- what the launcher cannot know, or must leave alone ----
 
 
@@ -192,6 +234,16 @@ def test_a_drone_with_its_own_directory_is_named(shop, option):
     shop.deploy(600, 600)
     (warning,) = finish(shop.begin("launcher kill d1 && launcher stop"))
     assert is_alive(shop.pid) and "unknown whether the programs of d1 have ended" in warning
+
+
+@pytest.mark.parametrize("option", ["--hive=", "--bin=d1="])
+def test_a_killed_drone_of_another_program_is_named_and_the_next_stop_ends_its_programs(shop, option):
+    shop.start(option + HIVE, "--drone-args", "--allow exec")
+    shop.deploy(0)
+    assert os.listdir(shop.state.path("nodes", shop.state.node("d1", "shop")["address"].replace(":", "_"), "service-data"))
+    (warning,) = finish(shop.begin("launcher kill d1 && launcher stop"))
+    assert is_alive(shop.pid) and "unknown whether the programs of d1 have ended" in warning
+    check_end(shop, finish(shop.begin("launcher --name shop --detach && launcher stop")), "fits")
 
 
 def test_a_drone_that_has_never_started_causes_no_warning(shop):
