@@ -1,6 +1,7 @@
 /* The requests that change data on a queen: they delete, abandon, hold and adopt it. See state/data.c for the
  * terms. */
 #include <errno.h>
+#include <sys/param.h>
 
 #include "api/data.h"
 #include "api/drone_tasks.h"
@@ -140,6 +141,22 @@ static void on_held(const struct queen_answer *answer, void *context)
     free(hold);
 }
 
+/* Returns the time that is left of another client's hold, which this request must not shorten, or 0. */
+static uint32_t protected_ms(const struct node *node, const struct proposed_hold *hold,
+                             const struct change *change)
+{
+    const struct fsm_data *data = fsm_data_find(queen_state(node->queen), &hold->owner);
+    raft_term term;
+    if (!data || !queen_is_leader(node->queen, &term))
+        return 0;
+    bool will_be_refused = change->has_generation && change->generation != data->issued;
+    if (will_be_refused ||
+        data_holders_may_shorten(controller_data_holders(node->controller), term, data, hold->holder.name))
+        return 0;
+    const struct answer_clock clock = answer_clock(node);
+    return (uint32_t)MAX(data->held_until_ms - (clock.now_ms - clock.ahead_ms), 0);
+}
+
 void handle_hold_data(struct hive_request *request, void *context)
 {
     const struct node *node = context;
@@ -153,6 +170,7 @@ void handle_hold_data(struct hive_request *request, void *context)
     const char *target = hive_request_query(request, "to");
     const char *holder = hive_request_query(request, "holder");
     char key[FSM_FULL_NAME_BYTES];
+    uint32_t least_ms = 0;
     if (holder && !hive_is_name(holder)) {
         hive_request_reply_problem(request, 400, "bad-request", "holder must be a name, such as backup-1");
         return;
@@ -170,7 +188,15 @@ void handle_hold_data(struct hive_request *request, void *context)
         controller_data_held(node->controller, fsm_data_find(fsm, &hold->owner), target, has_advanced);
         fsm_data_key(fsm, &hold->owner, key); /* The log does not resolve the name of a renamed heir. */
         command.key = fsm_bytes_of(key);
+        least_ms = protected_ms(node, hold, &change);
     }
+    if (least_ms &&
+        !command.ttl_ms) { /* the client has no hold to release, and the answer names the holder */
+        data_answer_document(request, fsm);
+        free(hold);
+        return;
+    }
+    command.ttl_ms = MAX(command.ttl_ms, least_ms);
     queen_propose(node->queen, &command, on_held, hold);
 }
 

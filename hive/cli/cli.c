@@ -52,8 +52,6 @@ void cli_set_problem_type(const char *type)
 
 /* The cluster is that of HIVE_CONNECT. */
 static bool is_from_environment;
-/* The command line has no --timeout, and the verb has the usual default. */
-static bool has_usual_timeout;
 /* The last call has found no leader. */
 static bool lacks_leader;
 
@@ -162,7 +160,7 @@ bool cli_parse(struct cli *cli, const struct hive_command *command, int argc, ch
     int64_t default_ms = cli->timeout_ms;
     cli->timeout_ms = 0;
     int result = hive_options_parse(command, argc, argv, cli, &cli->arguments, &error);
-    has_usual_timeout = !cli->timeout_ms && default_ms == CLI_TIMEOUT_MS;
+    cli->has_usual_timeout = !cli->timeout_ms && default_ms == CLI_TIMEOUT_MS;
     if (!cli->timeout_ms)
         cli->timeout_ms = default_ms;
     if (result) {
@@ -208,7 +206,7 @@ static int adapt_to_cluster(struct cli *cli, struct hive_error *error)
     if (hive_cluster_file_find_running(cli->cluster, &file, NULL))
         return 0;
     report_choice(cli, &file);
-    if (has_usual_timeout && file.slow > 1)
+    if (cli->has_usual_timeout && file.slow > 1)
         cli->timeout_ms = CLI_TIMEOUT_MS + (int64_t)file.slow * SLOW_MESSAGES * HIVE_SLOW_MESSAGE_MS;
     /* Nodes with a port for their peers do not serve Hive's API. Their 404 would look like a missing key. */
     for (size_t i = 0; i < file.node_count; i++)

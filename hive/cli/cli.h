@@ -23,6 +23,8 @@ struct cli {
     const char *cluster;
     bool json, quiet;
     int64_t timeout_ms;
+    /* The command line has no --timeout, and the verb has the usual default. */
+    bool has_usual_timeout;
     const char *key; /* --idempotency-key, or NULL */
     struct hive_strings arguments;
     struct hive_target target; /* the queens, found by cli_begin */

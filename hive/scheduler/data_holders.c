@@ -82,6 +82,22 @@ const char *data_holders_find(const struct data_holders *holders, uint64_t term,
     return left_ms > TAKEOVER_MS && left_ms <= DATA_COMMAND_HOLD_MS ? DATA_HOLDER_UNKNOWN : NULL;
 }
 
+static bool is_command(const char *name)
+{
+    size_t prefix = strlen(DATA_COMMAND_HOLDER);
+    return strncmp(name, DATA_COMMAND_HOLDER, prefix) == 0 &&
+           strspn(name + prefix, "0123456789abcdef") == DATA_COMMAND_HOLDER_DIGITS;
+}
+
+bool data_holders_may_shorten(const struct data_holders *holders, uint64_t term, const struct fsm_data *data,
+                              const char *name)
+{
+    const struct data_holder *holder = find(holders, term, data);
+    if (!holder || hive_clock_monotonic_ms() >= holder->until_ms)
+        return true;
+    return *name ? strcmp(holder->name, name) == 0 : !is_command(holder->name);
+}
+
 void data_holders_clear(struct data_holders *holders)
 {
     for (struct data_holder *holder; (holder = LIST_FIRST(holders)); free(holder))

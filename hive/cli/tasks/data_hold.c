@@ -15,6 +15,7 @@
 
 #include "cli/progress.h"
 #include "cli/seek.h"
+#include "cli/tasks/save_target.h"
 #include "cli/tasks/slow_stops.h"
 #include "hive/clock.h"
 #include "hive/memory.h"
@@ -23,7 +24,6 @@
 #include "reports/data_copy.h"
 
 #define HOLD_MS         DATA_COMMAND_HOLD_MS
-#define HOLDER_DIGITS   16
 #define RENEW_MS        1000
 #define POLL_MS         25
 #define TURN_POLL_MS    200
@@ -141,27 +141,35 @@ enum hive_exit data_hold_await_confirmed(struct data_hold *hold)
 
 /* ---- holding ---- */
 
+static bool names_other_holder(const struct data_record *record, const struct data_hold *hold)
+{
+    return *record->holder && strcmp(record->holder, hold->holder) != 0;
+}
+
 /* Returns true if the leader's last answer names a holder other than this command. */
 static bool is_taken(const struct data_hold *hold)
 {
-    return *hold->record.holder && strcmp(hold->record.holder, hold->holder) != 0;
+    return names_other_holder(&hold->record, hold);
 }
 
 enum hive_exit data_hold_await_other(struct data_hold *hold, int64_t *end_ms)
 {
     const struct data_record *record = &hold->record;
     enum hive_exit status = HIVE_EXIT_OK;
+    int64_t limit_ms = hold->cli->timeout_ms;
+    if (hold->cli->has_usual_timeout) /* a save that has stalled ends its hold by itself */
+        limit_ms += (int64_t)SAVE_TARGET_STALL_S * 1000;
     for (int64_t excused_ms = record->idle_ms; !status && is_taken(hold);) {
         if (!hold->has_waited && !hold->cli->quiet)
             cli_notice("waiting for another command that saves or moves %s", record->name);
         hold->has_waited = true;
         /* The time before this wait does not count, and the copy cannot begin until the program has ended. */
         excused_ms = record->is_busy ? record->idle_ms : MIN(excused_ms, record->idle_ms);
-        if (record->idle_ms - excused_ms > hold->cli->timeout_ms + RENEW_MS) {
+        if (record->idle_ms - excused_ms > limit_ms + RENEW_MS) {
             hive_error_set(&hold->error, -ETIMEDOUT,
-                           "another command holds %s, and has reported no progress within --timeout: "
+                           "another command holds %s, and has reported no progress for %g s: "
                            "repeat this command when that one has ended",
-                           record->name);
+                           record->name, (double)limit_ms / 1000);
             return HIVE_EXIT_CONFLICT;
         }
         status = data_hold_status(data_pause(hold->signals, TURN_POLL_MS, &hold->error));
@@ -191,7 +199,9 @@ static enum hive_exit request_hold(struct data_hold *hold, const char *body, boo
 static enum hive_exit set_time(struct data_hold *hold, int ttl_ms, struct hive_error *error)
 {
     char *body = hive_format("{\"ttl_ms\":%d,\"generation\":%" PRIu64 "}", ttl_ms, hold->generation);
-    enum hive_exit status = request_hold(hold, body, !ttl_ms, &(struct data_record){0}, error);
+    struct data_record record = {0};
+    enum hive_exit status = request_hold(hold, body, !ttl_ms, &record, error);
+    hold->has_lost_turn = names_other_holder(&record, hold);
     free(body);
     return status;
 }
@@ -296,6 +306,11 @@ static bool is_at(const struct data_hold *hold, const struct data_site *site)
 
 enum hive_exit data_hold_switch(struct data_hold *hold, const struct data_site *site)
 {
+    if (hold->has_lost_turn) { /* the switch would end the other command's hold */
+        hive_error_set(&hold->error, -ESTALE,
+                       "another command has taken over the hold on %s: repeat this command", hold->name);
+        return HIVE_EXIT_CONFLICT;
+    }
     enum hive_exit status = adopt(hold, site);
     if (!status)
         hold->switched_generation = hold->record.generation;
@@ -401,9 +416,9 @@ enum hive_exit data_hold_await_turn(struct data_hold *hold)
 void data_hold_init(struct data_hold *hold, const struct cli *cli, const char *name)
 {
     *hold = (struct data_hold){.cli = cli, .name = name, .signals = cli_open_signals(), .has_advanced = true};
-    char digits[HOLDER_DIGITS + 1];
-    hive_random_hex(digits, HOLDER_DIGITS);
-    snprintf(hold->holder, sizeof hold->holder, "hive-%s", digits);
+    char digits[DATA_COMMAND_HOLDER_DIGITS + 1];
+    hive_random_hex(digits, DATA_COMMAND_HOLDER_DIGITS);
+    snprintf(hold->holder, sizeof hold->holder, DATA_COMMAND_HOLDER "%s", digits);
     signal(SIGPIPE, SIG_IGN); /* a closed pipe must not leave the instance stopped */
 }
 

@@ -61,6 +61,8 @@ struct data_hold {
     uint64_t generation;
     pthread_t renewer;
     atomic_bool is_ending;
+    /* True if the answer to the last renewal named another holder, as after this process was suspended. */
+    atomic_bool has_lost_turn;
     /* True if copying has made progress since the last renewal. The next renewal reports that to the
      * leader. */
     atomic_bool has_advanced;
@@ -84,7 +86,7 @@ enum hive_exit data_hold_await_confirmed(struct data_hold *hold);
 
 /* Waits while another command holds the data, if `hold->record` shows such a hold. The deadline `*end_ms`,
  * which may be NULL, is then set to --timeout after the end of that wait. Fails if the other command's copy
- * does not advance for --timeout. */
+ * does not advance for --timeout. Without that option, the wait outlasts a save that has stalled. */
 enum hive_exit data_hold_await_other(struct data_hold *hold, int64_t *end_ms);
 /* Waits until no other command holds the data, and the leader sees its current copy. After a wait for another
  * command, the instance first gets the time to come up. */
@@ -101,7 +103,7 @@ enum hive_exit data_hold_take(struct data_hold *hold);
 enum hive_exit data_hold_release(struct data_hold *hold);
 
 /* Makes the copy at `site` the current one, and waits until the leader has seen it. If the data is on hold,
- * this ends the hold, and fails if the data may have been used since data_hold_take(). */
+ * this ends the hold, and fails if the data may have been used since data_hold_take(), or has another holder. */
 enum hive_exit data_hold_switch(struct data_hold *hold, const struct data_site *site);
 /* Undoes the switch of a move whose target drone is away (`is_stranded` in the record). Nothing has started
  * on the new copy, so the copy at `source` becomes current again. The move has failed, so this never returns

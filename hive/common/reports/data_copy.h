@@ -116,5 +116,8 @@ bool data_copy_admits(const struct data_copy *found, uint64_t generation);
 
 /* The time for which a command that copies data requests its hold, and each renewal. */
 #define DATA_COMMAND_HOLD_MS 15000
+/* As a holder, such a command has this prefix and this many random hexadecimal digits as its name. */
+#define DATA_COMMAND_HOLDER        "hive-"
+#define DATA_COMMAND_HOLDER_DIGITS 16
 
 #endif

@@ -42,7 +42,7 @@ while part := sys.stdin.buffer.read1(5000):
 class Command:
     """A running backup of all data, or a save or move of db.1. Commands share no files, as on different machines."""
 
-    def __init__(self, shop, kind, *options, drone="new", program=HIVE, folder=None):
+    def __init__(self, shop, kind, *options, drone="new", program=HIVE, folder=None, has_timeout=True):
         self.shop, self.kind, self.drone = shop, kind, drone
         home = shop.root / f"home-{next(shop.numbers)}"
         home.mkdir()
@@ -51,10 +51,12 @@ class Command:
         words = {"backup": ["backup", self.output], "save": ["data", "save", "db.1", self.output], "move": ["data", "move", "db.1", drone]}
         environment = {**os.environ, "HIVE_CONNECT": ",".join(queen.address for queen in shop.cluster.queens), "HIVE_TOKEN": TOKEN,
                        "XDG_STATE_HOME": str(home), "XDG_RUNTIME_DIR": str(home)}  # fmt: skip
+        timeout = [f"--timeout={PATIENCE_S}s"] if has_timeout else []
         self.printed = home / "printed"
         with self.printed.open("w") as printed:
-            self.process = subprocess.Popen([program, *words[kind], f"--timeout={PATIENCE_S}s", *options], env=environment, cwd=home,
+            self.process = subprocess.Popen([program, *words[kind], *timeout, *options], env=environment, cwd=home,
                                             stdout=printed, stderr=printed)  # fmt: skip
+        self.environment = environment
         shop.commands.append(self)
 
     def await_waiting(self):
@@ -228,6 +230,45 @@ def test_a_killed_command_holds_up_the_next_for_no_longer_than_its_hold(shop, fi
 
 
 @pytest.mark.slow
+def test_commands_without_a_timeout_outlast_a_save_whose_reader_pauses(shop):
+    first = Command(shop, "save")
+    shop.check(first)
+    with subprocess.Popen([HIVE, "data", "save", "db.1", "-"], env=first.environment, stdout=subprocess.PIPE) as piped:
+        beginning = piped.stdout.read(1)
+        patient = Command(shop, "backup", has_timeout=False)
+        patient.await_waiting()
+        assert Command(shop, "backup", "--timeout=10s").status() == 6
+        with pytest.raises(subprocess.TimeoutExpired):
+            patient.process.wait(3)
+        first.output.write_bytes(beginning + piped.stdout.read())
+    assert piped.returncode == 0
+    shop.check(first, patient)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("kind, fate", list(itertools.product(["save", "move"], ["terminated", "resumed"])))
+def test_a_command_that_has_lost_its_turn_leaves_the_next_hold_alone(shop, kind, fate):
+    earlier = shop.begin_copying(shop.slow, kind)
+    earlier.process.send_signal(signal.SIGSTOP)
+    later = Command(shop, "save")
+    later.await_waiting()
+    shop.stuck.touch()
+    shop.packing.unlink()
+    await_(shop.packing.exists, "the next copy has begun", HOLD_S + PATIENCE_S)
+    holder, rows = shop.data()["holder"], shop.journal("db")
+    if fate == "terminated":
+        earlier.process.terminate()
+    earlier.process.send_signal(signal.SIGCONT)
+    time.sleep(2)  # for the earlier command's next renewal
+    shop.slow.unlink()
+    await_(lambda: earlier.output.exists() or earlier.process.poll() is not None, "the earlier copy is over")
+    assert shop.data().get("holder") == holder and shop.journal("db") == rows
+    shop.stuck.unlink()
+    later.check()
+    await_(lambda: shop.journal("db")[-1].startswith("start"), "the service runs")
+
+
+@pytest.mark.slow
 def test_the_turns_outlast_a_change_of_the_leader(open_shop):
     shop = open_shop(queens=3)
     earlier, later = shop.begin_copying(shop.slow, "save"), Command(shop, "move")
@@ -278,6 +319,23 @@ def test_the_first_holder_stays_until_the_hold_is_released(shop):
     assert holders == [None, "a", "a", "a", "a"]
     assert "holder" not in hold("", 0).json() and hold("?holder=b").json()["holder"] == "b"
     assert hold("?holder=").status == 400
+
+
+def test_only_the_holder_ends_or_shortens_its_hold(shop):
+    def hold(name, ttl_ms, **fields):
+        return shop.cluster.request("POST", f"/data/db.1/hold{name and '?holder='}{name}", {"ttl_ms": ttl_ms, **fields})
+
+    command = "hive-0123456789abcdef"
+    names = ["", "hive-backup", command]
+    for holder, sender, ttl_ms in itertools.product(names, names, [0, 1]):
+        assert hold(holder, 600_000).status == 200
+        assert hold(sender, ttl_ms, generation=10**9).status == 409 and hold(sender, ttl_ms).status == 200
+        if holder in ("", sender) or (holder, sender) == ("hive-backup", ""):  # a script need not repeat its name
+            await_(lambda: not shop.data()["on_hold"], "the hold has ended")
+        else:
+            time.sleep(0.05)
+            assert shop.data().get("holder") == holder, (sender, ttl_ms)
+        assert not hold(holder, 0).json()["on_hold"]
 
 
 @pytest.mark.slow
