@@ -33,9 +33,9 @@ void data_holders_note(struct data_holders *holders, const struct fsm *fsm, uint
 const char *data_holders_find(const struct data_holders *holders, uint64_t term, const struct fsm_data *data,
                               int64_t left_ms, int64_t *idle_ms);
 
-/* Returns true if the client `name` may end or shorten the hold on `data`. If the hold has a holder, only that
- * holder may. A request without a name counts as the holder's, since a script need not repeat its name, unless
- * the holder is a command of Hive, which always does. */
+/* Returns true if the client `name` may end or shorten the hold on `data`. If the hold has a holder, only
+ * that holder may. A request without a name counts as the holder's, since a script need not repeat its
+ * name, unless the holder is a command of Hive, which always does. */
 bool data_holders_may_shorten(const struct data_holders *holders, uint64_t term, const struct fsm_data *data,
                               const char *name);
 

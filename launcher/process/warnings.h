@@ -19,12 +19,14 @@
 int warnings_create(void);
 
 /* Reports each warning among the lines of `text` as an event of `node`, and appends it to `file` and to
- * the launcher's log. Warnings about saves are left out unless `is_data_kept`. Changes `text`, which may be NULL. */
+ * the launcher's log. Warnings about saves are left out unless `is_data_kept`. Changes `text`, which may
+ * be NULL. */
 void warnings_publish(int file, const struct hive_cluster_file *cluster_file, struct report *report,
                       const char *node, char *text, bool is_data_kept);
 
 /* Opens the file of `launcher` at its present end. Returns a descriptor, -EACCES if this process may not
- * read the launcher's descriptors, or another negative number if there is no such file, as with an older release. */
+ * read the launcher's descriptors, or another negative number if there is no such file, as with an older
+ * release. */
 int warnings_open(struct hive_process launcher);
 
 /* Prints the warnings since warnings_open to standard error, and closes `file`, which may be negative. */

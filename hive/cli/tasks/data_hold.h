@@ -103,7 +103,8 @@ enum hive_exit data_hold_take(struct data_hold *hold);
 enum hive_exit data_hold_release(struct data_hold *hold);
 
 /* Makes the copy at `site` the current one, and waits until the leader has seen it. If the data is on hold,
- * this ends the hold, and fails if the data may have been used since data_hold_take(), or has another holder. */
+ * this ends the hold, and fails if the data may have been used since data_hold_take(), or has another
+ * holder. */
 enum hive_exit data_hold_switch(struct data_hold *hold, const struct data_site *site);
 /* Undoes the switch of a move whose target drone is away (`is_stranded` in the record). Nothing has started
  * on the new copy, so the copy at `source` becomes current again. The move has failed, so this never returns
