@@ -230,7 +230,16 @@ void handle_remove_member(struct hive_request *request, void *context)
 
 static void on_transferred(const struct queen_answer *answer, void *context)
 {
+    static const char *const failures[] = {
+        [TRANSFER_TIMED_OUT] = "timed out; it may still cause an election",
+        [TRANSFER_LOST_ELECTION] = "another queen won the election",
+    };
     struct hive_request *request = context;
+    if (answer->transfer_failure) { /* clients know the type from a transfer that cannot begin */
+        hive_request_reply_problem(request, 409, "not-caught-up", "the handover began, but %s",
+                                   failures[answer->transfer_failure]);
+        return;
+    }
     if (answer_unless_changed(request, answer))
         return;
     struct hive_buffer json = {0};

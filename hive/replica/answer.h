@@ -25,6 +25,8 @@ enum queen_outcome {
     QUEEN_REFUSED,   /* a membership change or leadership transfer; `refusal` is the reason */
 };
 
+enum transfer_failure { TRANSFER_NO_FAILURE, TRANSFER_TIMED_OUT, TRANSFER_LOST_ELECTION };
+
 struct queen_answer {
     enum queen_outcome outcome;
     /* Address of the leader, or NULL if unknown. */
@@ -39,6 +41,8 @@ struct queen_answer {
     int64_t age_ms;
     /* For QUEEN_REFUSED. */
     enum raft_status refusal;
+    /* For QUEEN_REFUSED: how a leadership transfer has failed after it had begun. */
+    enum transfer_failure transfer_failure;
     /* For QUEEN_FULL: current and maximum size of all keys and values. */
     uint64_t store_bytes, store_bytes_max;
 };

@@ -602,14 +602,16 @@ static void answer_deferred(struct replica *replica, struct deferred_request *re
     remove_deferred(replica, request);
 }
 
-static void answer_transfer(struct replica *replica, enum queen_outcome outcome, enum raft_status refusal)
+static void answer_transfer(struct replica *replica, enum queen_outcome outcome,
+                            enum transfer_failure failure)
 {
     queen_done *done = replica->transfer_done;
     replica->transfer_done = NULL;
     struct queen_answer answer = {
         .outcome = outcome,
         .leader = replica_leader_address(replica),
-        .refusal = refusal,
+        .refusal = outcome == QUEEN_REFUSED ? RAFT_NOT_CAUGHT_UP : RAFT_OK,
+        .transfer_failure = failure,
     };
     if (done)
         done(&answer, replica->transfer_context);
@@ -630,7 +632,7 @@ void replica_transfer(struct replica *replica, int64_t now_ms, raft_id to, queen
         done(&answer, context);
         return;
     }
-    answer_transfer(replica, QUEEN_UNKNOWN, RAFT_OK); /* for an earlier transfer, which this one replaces */
+    answer_transfer(replica, QUEEN_UNKNOWN, TRANSFER_NO_FAILURE); /* this one replaces an earlier one */
     replica->transfer_done = done;
     replica->transfer_context = context;
     replica->transfer_to = to;
@@ -641,7 +643,7 @@ static void transfer_ended(struct replica *replica, enum raft_status status)
     if (status == RAFT_OK || status == RAFT_NOT_LEADER) /* either way, another queen becomes leader */
         replica->new_leader_deadline_ms = replica->now_ms + replica->config.raft.election_timeout_max_ms;
     else
-        answer_transfer(replica, QUEEN_REFUSED, status);
+        answer_transfer(replica, QUEEN_REFUSED, TRANSFER_TIMED_OUT);
 }
 
 /* True if there is a leader (another queen, or this one again), or if the wait for it timed out. */
@@ -683,11 +685,11 @@ static void transfer_finish(struct replica *replica)
         raft_id leader = raft_leader(replica->raft), to = replica->transfer_to;
         replica->new_leader_deadline_ms = 0;
         if (!leader)
-            answer_transfer(replica, QUEEN_UNKNOWN, RAFT_OK);
+            answer_transfer(replica, QUEEN_UNKNOWN, TRANSFER_NO_FAILURE);
         else if (to ? leader == to : raft_role(replica->raft) != RAFT_LEADER)
-            answer_transfer(replica, QUEEN_DONE, RAFT_OK);
+            answer_transfer(replica, QUEEN_DONE, TRANSFER_NO_FAILURE);
         else
-            answer_transfer(replica, QUEEN_REFUSED, RAFT_NOT_CAUGHT_UP); /* it has not won the election */
+            answer_transfer(replica, QUEEN_REFUSED, TRANSFER_LOST_ELECTION);
     }
     if (TAILQ_EMPTY(&replica->deferred) || is_transfer_running(replica))
         return;
@@ -738,7 +740,7 @@ static void transfer_stop(struct replica *replica)
         TAILQ_REMOVE(&replica->deferred, request, link);
         answer_deferred(replica, request, QUEEN_STOPPING);
     }
-    answer_transfer(replica, QUEEN_UNKNOWN, RAFT_OK);
+    answer_transfer(replica, QUEEN_UNKNOWN, TRANSFER_NO_FAILURE);
 }
 
 /* ---- steps of the Raft core ---- */
