@@ -8,6 +8,7 @@
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "hive/buffer.h"
 #include "hive/clock.h"
@@ -101,6 +102,27 @@ bool links_change(struct links *links, const char *from, const char *to, const s
 bool links_concern(const struct links *links, const struct hive_cluster_file_node *node)
 {
     return links_find(links, node->name, NULL) || links->slow > 0;
+}
+
+static bool is_covered(const struct links *links, const struct link *link)
+{
+    return link && link->delay_ms > 0 && link->delay_ms <= HIVE_SLOW_MESSAGE_MS * links->slow;
+}
+
+void links_mark_covered(const struct links *links, struct hive_cluster_file *cluster_file)
+{
+    struct hive_cluster_file_node *nodes = cluster_file->nodes;
+    int counts[HIVE_QUEENS] = {0}, most = 0;
+    size_t queens = 0;
+    while (queens < MIN(cluster_file->node_count, HIVE_QUEENS) && nodes[queens].role == HIVE_ROLE_QUEEN)
+        queens++;
+    for (size_t a = 0; a < queens; a++) {
+        for (size_t b = 0; b < queens && links->slow > 0; b++)
+            counts[a] += is_covered(links, links_find(links, nodes[a].name, nodes[b].name));
+        most = MAX(most, counts[a]);
+    }
+    for (size_t a = 0; a < queens; a++)
+        nodes[a].has_covered_delay = most > 0 && counts[a] == most;
 }
 
 static void append_rule(struct hive_buffer *json, const struct hive_cluster_file_node *to,

@@ -62,6 +62,7 @@ static const struct hive_json_field listed_fields[] = {
     {"started_at",  HIVE_JSON_NUMBER, LISTED(process.started_at)},
     {"exit_status", HIVE_JSON_INT,    LISTED(exit_status)},
     {"changed_at_ms", HIVE_JSON_NUMBER, LISTED(changed_at_ms)},
+    {"covered_delay", HIVE_JSON_FLAG, LISTED(has_covered_delay)},
     {0},
 };
 
