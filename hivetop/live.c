@@ -31,6 +31,8 @@
 #define REPEAT_MS 50  /* the same key was not pressed within this time before */
 #define DOUBLE_MS 500 /* between the two clicks of a double click */
 
+#define LAST_WORD_MS 500 /* how long the end of the program waits for each further letter of "yes" */
+
 #define KEYS_MS         100 /* the longest time spent on keys between two frames */
 #define GATHER_MS       20  /* one frame shows all answers that arrive within this time */
 #define GATHER_EAGER_MS 4   /* replaces GATHER_MS right after an action */
@@ -263,6 +265,8 @@ static void take_key(struct live *live, int key)
     struct app *app = live->app;
     model_set_time(&app->model, hive_clock_monotonic_ms(), hive_clock_unix_ms());
     live->is_urgent = true;
+    if (word_take_key(&app->ui.word, key, app->model.now_ms))
+        return;
     live->status_until_ms = 0;
     bool is_followed = input_needs_pace(&app->ui, key) && screen_has_input(ALONE_MS);
     if (is_accident(live, key, is_followed))
@@ -316,6 +320,14 @@ static bool take_keys(struct live *live)
             return true;
     }
     return false;
+}
+
+/* Reads the rest of a word such as "yes" whose first letter has ended the dashboard, since the shell would run it as a command. */
+static void drop_last_word(struct word *word)
+{
+    bool is_typing = word->key == 'y' || word->key == 'Y';
+    while (is_typing && word->state != WORD_NONE && screen_has_input(LAST_WORD_MS))
+        is_typing = word_take_key(word, screen_key(), hive_clock_monotonic_ms());
 }
 
 static void wait_for_anything(struct live *live, int timeout_ms)
@@ -385,6 +397,7 @@ int app_run_live(struct app *app, const struct app_options *options, struct hive
         wait_for_anything(&live, has_keys ? 0 : wait_ms);
         has_keys = take_keys(&live);
     }
+    drop_last_word(&app->ui.word);
     screen_close();
     if (live.save_at_ms)
         save_config(&live);

@@ -1,15 +1,20 @@
 /* The menus for signals, faults of links, new nodes, clusters and quitting, and the palette, which finds
  * commands, themes and nodes while the user types. Choosing a line does the same as its key, with the same
- * questions and refusals. */
+ * questions and refusals.
+ *
+ * A menu collects typed letters in the text of its layer. If that text is a name of a line, the line is selected. After any other text, Enter chooses nothing. */
 #include <ctype.h>
 #include <sys/param.h>
 
+#include "base/text.h"
 #include "client/link_values.h"
 #include "model/link_faults.h"
 #include "screens/screens.h"
+#include "terminal/line_editor.h"
 #include "terminal/palette.h"
 
 #define MENU_LINES   64 /* the palette offers the best matches only */
+#define LINE_NAMES   2
 #define FILTER_BYTES 64
 #define GAP          2  /* between a line and its hint */
 #define HINT_BESIDE  30 /* the hint is left out if the line would get less than this */
@@ -21,6 +26,8 @@ struct menu_line {
     /* The function that is called when the line is chosen. If it is NULL, the line only closes the menu. */
     unsigned (*choose)(const struct press *press, const struct menu_line *line);
     int value;
+    /* The words that name the line, besides its whole text. Unused ones are NULL. */
+    const char *names[LINE_NAMES];
     /* How well the line matches the text that is typed into the palette. */
     int score;
 };
@@ -29,6 +36,10 @@ struct menu {
     char title[128];
     struct menu_line lines[MENU_LINES];
     int count, at;
+    /* The typed text names no line. */
+    bool is_unmatched;
+    /* The last letter if it has moved the selection, or 0. It may begin a name, as k begins "kill". */
+    char moved_by;
     /* The menu is the palette, whose title is the text that the user types. */
     bool is_palette;
     /* The target of a signal: the node and the process that it had when the menu was opened. */
@@ -44,14 +55,87 @@ static unsigned choose(const struct press *press, int at)
     return REACTION_BACK | menu->lines[at].choose(press, &menu->lines[at]);
 }
 
+static void move(struct menu *menu, int code)
+{
+    menu->at = MAX(MIN(menu->at + keys_distance(code, 10), menu->count - 1), 0);
+}
+
+/* Returns the index of the first line with a name whose first `bytes` are those of `word`, or -1. */
+static int find_line(const struct menu *menu, const char *word, size_t bytes)
+{
+    for (int at = 0; at < menu->count; at++) {
+        const struct menu_line *line = &menu->lines[at];
+        bool is_named = strncasecmp(line->text, word, bytes) == 0;
+        for (int i = 0; i < LINE_NAMES && line->names[i]; i++)
+            is_named |= strncasecmp(line->names[i], word, bytes) == 0;
+        if (is_named)
+            return at;
+    }
+    return -1;
+}
+
+/* Selects the line that the first `bytes` of the typed text name. */
+static void select_named(struct menu *menu, const char *text, size_t bytes)
+{
+    char typed[FILTER_BYTES];
+    snprintf(typed, sizeof typed, "%.*s", (int)bytes, text);
+    const char *word = hive_text_trim(typed);
+    int at = find_line(menu, word, strlen(word) + 1);
+    menu->is_unmatched = word[0] && at < 0;
+    if (at >= 0)
+        menu->at = at;
+}
+
+static void erase_text(const struct press *press)
+{
+    struct menu *menu = press->state;
+    menu->is_unmatched = false;
+    press->text[0] = '\0';
+    press->ui->top->behind = 0;
+}
+
+static unsigned refuse_text(const struct press *press)
+{
+    press_reply(press, EVENT_WARNING, "\"%s\" is not in this menu; Esc closes it", press->text);
+    erase_text(press);
+    return REACTION_NONE;
+}
+
+/* Treats the typed text as a key if it is a single letter that moves the selection or closes the menu. */
+static unsigned take_first_letter(const struct press *press)
+{
+    struct menu *menu = press->state;
+    const char letter = press->text[0], pair[] = {menu->moved_by, letter, '\0'};
+    menu->moved_by = 0;
+    if (strlen(press->text) != 1)
+        return REACTION_NONE;
+    if (pair[0] && find_line(menu, pair, 2) >= 0) {
+        memcpy(press->text, pair, sizeof pair);
+    } else if (keys_distance(letter, 1)) {
+        move(menu, letter);
+        menu->moved_by = letter;
+        erase_text(press);
+    } else if (letter == 'q' && find_line(menu, "q", 1) < 0) {
+        return REACTION_BACK;
+    }
+    return REACTION_NONE;
+}
+
 static unsigned menu_key(const struct press *press)
 {
     struct menu *menu = press->state;
-    int rows = keys_distance(press->code, 10);
     if (press->code == KEYS_ENTER)
-        return choose(press, menu->at);
-    menu->at = MAX(MIN(menu->at + rows, menu->count - 1), 0);
-    return rows ? REACTION_NONE : REACTION_BACK;
+        return menu->is_unmatched ? refuse_text(press) : choose(press, menu->at);
+    if (word_is_character(press->code) || press->code == KEYS_BACKSPACE) {
+        line_key(press->text, FILTER_BYTES, &press->ui->top->behind, press->code);
+        unsigned reactions = take_first_letter(press);
+        select_named(menu, press->text, strlen(press->text));
+        return reactions;
+    }
+    if (!menu->is_palette)
+        erase_text(press);
+    move(menu, press->code);
+    return press->code == KEYS_F10 ? REACTION_BACK : REACTION_NONE;
 }
 
 static unsigned mouse(const struct press *press, enum tag_kind tag)
@@ -104,11 +188,15 @@ static void draw(const struct view *view, const void *state, struct cells *cells
                             menu->title);
     else
         cells_put(cells, inner.column, box.row + 1, inner.columns, STYLE_DIALOG, menu->title);
+    if (!is_typed && above == 3 && view->ui->top->text[0])
+        question_draw_typed(view, cells, (struct area){inner.column, box.row + 2, inner.columns, 1},
+                            view->ui->top->text);
     int first = MAX(MIN(menu->at - inner.rows / 2, menu->count - inner.rows), 0);
     if (menu->count == 0)
         cells_put(cells, inner.column, inner.row, inner.columns, STYLE_DIALOG, "not found");
     for (int i = first; i < first + inner.rows && i < menu->count; i++)
-        draw_row(cells, inner, inner.row + i - first, &menu->lines[i], i, i == menu->at);
+        draw_row(cells, inner, inner.row + i - first, &menu->lines[i], i,
+                 i == menu->at && !menu->is_unmatched);
 }
 
 #define MENU SCREEN_OVERLAY, .title = "menu", .state_bytes = sizeof(struct menu), .mouse = mouse, .draw = draw
@@ -142,10 +230,10 @@ static unsigned choose_signal(const struct press *press, const struct menu_line 
 unsigned menu_signals(const struct press *press)
 {
     static const struct menu_line lines[] = {
-        {"SIGTERM", "terminate", choose_signal, .value = ACTION_STOP},
-        {"SIGKILL", "kill", choose_signal, .value = ACTION_KILL},
-        {"SIGSTOP", "pause", choose_signal, .value = ACTION_PAUSE},
-        {"SIGCONT", "resume", choose_signal, .value = ACTION_RESUME},
+        {"SIGTERM", "terminate", choose_signal, .value = ACTION_STOP, .names = {"term", "terminate"}},
+        {"SIGKILL", "kill", choose_signal, .value = ACTION_KILL, .names = {"kill"}},
+        {"SIGSTOP", "pause", choose_signal, .value = ACTION_PAUSE, .names = {"stop", "pause"}},
+        {"SIGCONT", "resume", choose_signal, .value = ACTION_RESUME, .names = {"cont", "resume"}},
     };
     const struct node *node = ui_selected(press->ui, press->model);
     bool has_marks = press->ui->selection.marked[0][0];
@@ -170,7 +258,7 @@ static unsigned choose_addition(const struct press *press, const struct menu_lin
 unsigned menu_add(const struct press *press)
 {
     struct menu_line lines[] = {
-        {"a drone", "it runs tasks", choose_addition, .value = ACTION_ADD_DRONE},
+        {"a drone", "it runs tasks", choose_addition, .value = ACTION_ADD_DRONE, .names = {"drone"}},
         {"", "it joins the Raft cluster", choose_addition, .value = ACTION_ADD_QUEEN},
     };
     const struct hive_system *sys = model_system(press->model);
@@ -178,6 +266,7 @@ unsigned menu_add(const struct press *press)
     if (press->ui->rights.no_actions)
         return press_reply(press, EVENT_WARNING, "%s", press->ui->rights.no_actions);
     snprintf(lines[1].text, sizeof lines[1].text, "a %s", sys->member);
+    lines[1].names[0] = sys->member;
     open_menu(press->ui, &plain_menu, "Add a node", lines + first, 2 - first);
     return REACTION_NONE;
 }
@@ -209,7 +298,7 @@ void menu_offer_clusters(struct ui *ui, const struct model *model, char (*names)
 
 /* ---- faults of links ---- */
 
-#define VALUE_BYTES 24
+#define VALUE_BYTES 40
 
 /* Asks whether to apply the line's value. An invalid value leaves the menu open, so that it can be mended. */
 static unsigned choose_link_fault(const struct press *press, const struct menu_line *line)
@@ -234,21 +323,31 @@ static void fill_values(struct menu *menu, const struct model *model, const char
         snprintf(menu->lines[menu->at].hint, VALUE_BYTES, "%s", typed);
 }
 
-/* Handles a key in the menu for links. No value begins with a letter, so a first letter is a key of the
- * menu, as j and k are in the other menus. */
+/* Returns the length of the name in a text such as "lose 50%". No value begins with a letter. */
+static size_t measure_name(const char *text)
+{
+    size_t bytes = 0;
+    while (isalpha((unsigned char)text[bytes]) || text[bytes] == ' ')
+        bytes++;
+    return bytes;
+}
+
+/* Handles a key in the menu for links, whose text is a name, a value, or both. */
 static unsigned links_key(const struct press *press)
 {
     struct menu *menu = press->state;
-    struct press key = *press;
     if (press->code == KEYS_ENTER)
-        return choose_link_fault(press, &menu->lines[menu->at]);
-    if (press->code == KEYS_EDITED && isalpha((unsigned char)press->text[0]) && !press->text[1]) {
-        key.code = (unsigned char)press->text[0];
-        press->text[0] = '\0';
-        press->ui->top->behind = 0;
-    }
-    unsigned reactions = key.code == KEYS_EDITED ? REACTION_NONE : menu_key(&key);
-    fill_values(menu, press->model, press->text);
+        return menu->is_unmatched ? refuse_text(press) : choose_link_fault(press, &menu->lines[menu->at]);
+    unsigned reactions = REACTION_NONE;
+    if (press->code == KEYS_EDITED)
+        reactions = take_first_letter(press);
+    else if (press->text[0] && measure_name(press->text) == 0) /* a value moves with the selection */
+        move(menu, press->code);
+    else
+        reactions = menu_key(press);
+    size_t name_bytes = measure_name(press->text);
+    select_named(menu, press->text, name_bytes);
+    fill_values(menu, press->model, menu->is_unmatched ? "" : press->text + name_bytes);
     return reactions;
 }
 
@@ -271,8 +370,8 @@ unsigned menu_links(const struct press *press)
                                              .mouse = links_mouse,
                                              .draw = draw};
     static const struct menu_line lines[] = {
-        {"delay each packet by", .value = ACTION_DELAY},
-        {"lose packets", .value = ACTION_LOSE},
+        {"delay each packet by", .value = ACTION_DELAY, .names = {"delay"}},
+        {"lose packets", .value = ACTION_LOSE, .names = {"lose", "loss"}},
     };
     if (!actions_aim_at_side(press))
         return REACTION_NONE;
@@ -291,23 +390,26 @@ static unsigned choose_end(const struct press *press, const struct menu_line *li
     return REACTION_QUIT;
 }
 
-/* Handles a key in the menu for quitting: y and Ctrl-C stop the cluster, and d leaves it running. */
+/* Handles a key in the menu for quitting: y and Ctrl-C stop the cluster, d leaves it running, and n goes back. Within a word, those letters are no keys. */
 static unsigned leave_key(const struct press *press)
 {
-    if (press->code == 'y' || press->code == KEYS_CONTROL_C)
+    int letter = press->text[0] || !isascii(press->code) ? 0 : tolower(press->code);
+    if (letter == 'y' || press->code == KEYS_CONTROL_C)
         return choose(press, 0);
-    return press->code == 'd' ? choose(press, 1) : menu_key(press);
+    if (letter == 'n')
+        return REACTION_BACK;
+    return letter == 'd' ? choose(press, 1) : menu_key(press);
 }
 
 unsigned menu_leave(const struct press *press)
 {
     /* A second Ctrl-C confirms only if the first one has opened the menu. */
-    static const struct screen after_key = {MENU, .answers = "\ryd", .key = leave_key};
-    static const struct screen after_interrupt = {MENU, .answers = "\ryd\x03", .key = leave_key};
+    static const struct screen after_key = {MENU, .answers = "\ryYdD", .key = leave_key};
+    static const struct screen after_interrupt = {MENU, .answers = "\ryYdD\x03", .key = leave_key};
     static const struct menu_line lines[] = {
-        {"y    stop it and delete its data", "", choose_end, .value = true},
-        {"d    keep it running in the background", "", choose_end, .value = false},
-        {.text = "Esc  back"},
+        {"y    stop it and delete its data", "", choose_end, .value = true, .names = {"stop"}},
+        {"d    keep it running in the background", "", choose_end, .value = false, .names = {"keep"}},
+        {.text = "Esc  back", .names = {"back"}},
     };
     const struct rights *rights = &press->ui->rights;
     if (!rights->own_cluster[0])

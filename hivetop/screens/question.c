@@ -106,6 +106,18 @@ static unsigned name_key(const struct press *press)
     return press->code == KEYS_ENTER || press->code == KEYS_ESCAPE ? cancel(press) : REACTION_NONE;
 }
 
+/* Handles a key that does not confirm. A character that is no answer leaves the dialog open, since it may
+ * begin a word such as "okay". */
+static unsigned decline(const struct press *press)
+{
+    int code = press->code;
+    if (!word_is_character(code) || code == 'n' || code == 'N' || code == 'q')
+        return cancel(press);
+    press->ui->word.state = WORD_REFUSED;
+    return press_reply(press, EVENT_WARNING,
+                       "that is no answer: wait a moment, and press y or n; Esc cancels");
+}
+
 /* Handles a key in the dialog that asks for yes or no. If the leader is being cut off, E means yes, followed
  * by a write to that leader. */
 static unsigned choice_key(const struct press *press)
@@ -122,7 +134,7 @@ static unsigned choice_key(const struct press *press)
         action->is_before_write = true;
         memcpy(action->member, leader->address, sizeof action->member);
     } else if (code != 'y' && code != 'Y' && !(code == KEYS_ENTER && question->is_yes_chosen)) {
-        return cancel(press);
+        return decline(press);
     }
     /* Other queens may have failed since the dialog was opened. The user must then type the name as well. */
     bool needs_name = must_type_name(press->model, action);

@@ -139,6 +139,9 @@ static unsigned pass_key(struct ui *ui, const struct model *model, int key)
         ui_set_status(ui, model, EVENT_INFO, "%s", screen->canceled);
     struct press press = {ui, model, ui->top->state, ui->top->text, key, 0};
     unsigned reactions = screen->key ? screen->key(&press) : REACTION_NONE;
+    bool is_write = key == 'E' && reactions & REACTION_ACT; /* that answer abbreviates no word */
+    if (reactions & REACTION_BACK && !is_write)
+        ui->word.state = WORD_POSSIBLE;
     return close_if_asked(ui, screen, reactions | (key == KEYS_ESCAPE ? REACTION_BACK : 0));
 }
 
@@ -149,8 +152,10 @@ unsigned input_key(struct ui *ui, const struct model *model, int key)
     if (key == KEYS_CONTROL_L)
         return REACTION_REPAINT;
     bool is_habit = (key == 'y' || key == 'Y') && model->now_ms < ui->habit_until_ms;
-    if (is_habit && ui->top->screen->kind == SCREEN_FULL)
+    if (is_habit && ui->top->screen->kind == SCREEN_FULL) {
+        ui->word.state = WORD_POSSIBLE;
         return REACTION_NONE; /* nothing was asked, so it must not copy, or clear the result of the key */
+    }
     ui->status.text[0] = '\0';
     ui->selection.awaits_leader = false;
     enum line_result result = edit_field(ui->top, key);
@@ -186,7 +191,7 @@ static bool may_be_pasted(const struct layer *layer, int key)
 {
     if (key == KEYS_TAB && layer->screen->keeps_blanks)
         return true;
-    bool is_text = key == KEYS_TAB || (key >= ' ' && key < KEYS_UP && key != KEYS_BACKSPACE);
+    bool is_text = key == KEYS_TAB || word_is_character(key);
     return is_text && layer->screen->is_exact && layer->paste == PASTE_AFTER_ENTER;
 }
 

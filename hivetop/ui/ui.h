@@ -7,6 +7,7 @@
 #include "ui/lists.h"
 #include "ui/screen.h"
 #include "ui/selection.h"
+#include "ui/word.h"
 
 #define UI_THEME_BYTES    32
 #define UI_STATUS_SHOW_MS 8000
@@ -105,6 +106,7 @@ struct ui {
     struct rights rights;
     struct status status;
     struct request request;
+    struct word word;
 
     /* Empty: the default. */
     char theme[UI_THEME_BYTES];

@@ -31,7 +31,9 @@ TEST(a_dialog_names_the_process_and_only_yes_confirms)
             continue; /* the dialog stays */
         press(scene, "K");
         assert_int_equal(press_key(scene, key), key == 'y' || key == 'Y' ? REACTION_ACT : REACTION_NONE);
-        assert_int_equal(mode_of(scene), NO_OVERLAY);
+        bool closes = key < ' ' || strchr("yYnNq\x7f", key);
+        assert_int_equal(mode_of(scene), closes ? NO_OVERLAY : IN_QUESTION);
+        press_key(scene, KEYS_ESCAPE);
     }
     assert_int_equal(press(scene, "R\t\r"), REACTION_ACT);
     assert_int_equal(press(scene, "R\t\t\r"), REACTION_NONE);

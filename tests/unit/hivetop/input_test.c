@@ -327,7 +327,7 @@ TEST(quitting_asks_about_a_cluster_that_belongs_to_the_dashboard)
     } answers[] = {
         {'y', REACTION_QUIT, true},          {'d', REACTION_QUIT, false},
         {KEYS_ESCAPE, REACTION_NONE, false}, {KEYS_ENTER, REACTION_NONE, false},
-        {'x', REACTION_NONE, false},         {KEYS_CONTROL_C, REACTION_QUIT, true},
+        {'n', REACTION_NONE, false},         {KEYS_CONTROL_C, REACTION_QUIT, true},
     };
     static const char *const opens[] = {"Sa task", "/q2", ":kill", "K", "?"};
     snprintf(scene->ui.rights.own_cluster, sizeof scene->ui.rights.own_cluster, "hive-a");

@@ -1,0 +1,60 @@
+/* Commands often follow an answer at once, as E or v follows y. So a key counts as a second letter only if a
+ * usual answer begins with those two letters. */
+#include "ui/word.h"
+
+#include <ctype.h>
+#include <string.h>
+
+#include "terminal/keyboard.h"
+
+bool word_is_character(int key)
+{
+    return key >= ' ' && key < KEYS_UP && key != KEYS_BACKSPACE;
+}
+
+static bool is_letter(int key)
+{
+    return isascii(key) && isalpha(key);
+}
+
+static bool begins_word(int first, int second)
+{
+    if (!is_letter(first) || !(is_letter(second) || second == KEYS_ENTER))
+        return false;
+    switch (tolower(first)) {
+    case 'y':
+        return strchr("aeu\r", tolower(second));
+    case 'n':
+        return strchr("aeo\r", tolower(second));
+    case 'q':
+        return tolower(second) == 'u';
+    default: /* a command that has only closed a page is pressed again */
+        return second != first;
+    }
+}
+
+static bool continues_word(const struct word *word, int key)
+{
+    bool is_typing = word_is_character(key) || key == KEYS_ENTER || key == KEYS_BACKSPACE;
+    if (word->state == WORD_NONE || !is_typing)
+        return false;
+    if (word->state == WORD_REFUSED)
+        return true;
+    bool is_sudden_capital = is_letter(word->key) && islower(word->key) && is_letter(key) && isupper(key);
+    return !is_sudden_capital && (word->state == WORD_BEGUN || begins_word(word->key, key));
+}
+
+bool word_take_key(struct word *word, int key, int64_t now_ms)
+{
+    if (key == KEYS_RESIZE)
+        return false;
+    bool is_taken = now_ms - word->key_ms < WORD_PAUSE_MS && continues_word(word, key);
+    bool is_erased = word->state == WORD_REFUSED && key == KEYS_BACKSPACE;
+    if (!is_taken || is_erased || key == KEYS_ENTER)
+        word->state = WORD_NONE;
+    else if (word->state == WORD_POSSIBLE)
+        word->state = WORD_BEGUN;
+    word->key = key;
+    word->key_ms = now_ms;
+    return is_taken;
+}
