@@ -53,8 +53,7 @@ const struct action_words action_words[ACTION_COUNT] = {
     [ACTION_DRAIN] = {"Drain", "its services move to other drones, and it gets no new tasks", "draining",
                       "told to drain"},
     [ACTION_UNDRAIN] = {"Stop draining", "it gets tasks again", "ending the drain of", "put back to work"},
-    [ACTION_DELAY] = {"Delay", "in each direction, to all other nodes; X heals the links", "delaying",
-                      "delayed"},
+    [ACTION_DELAY] = {"Delay", "on every link, in each direction; X heals the links", "delaying", "delayed"},
     [ACTION_LOSE] = {"Lose", "lost packets are sent again, as in TCP; X heals the links", "spoiling",
                      "made lossy"},
     [ACTION_TIME_OUT] = {"Time out", "an election for the next term starts at once, without a pre-vote",
@@ -162,6 +161,9 @@ struct control_request action_control(const struct action *action)
     request.change = action->change;
     bool is_on_links = request.verb == CONTROL_LINK || request.verb == CONTROL_HEAL;
     memcpy(is_on_links ? request.from : request.node, action->node, sizeof action->node);
+    bool spoils_links = action->kind == ACTION_DELAY || action->kind == ACTION_LOSE;
+    if (spoils_links && strchr(action->node, ',')) /* the links among those nodes, too */
+        snprintf(request.to, sizeof request.to, "all");
     if (!*request.to)
         memcpy(request.to, action->other, sizeof action->other);
     return request;

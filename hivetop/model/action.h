@@ -35,7 +35,7 @@ enum action_kind {
     ACTION_LOAD_LIGHT,
     ACTION_LOAD_HEAVY,
     ACTION_WRITE, /* of the followed key, at the queen with the address `member` */
-    ACTION_DELAY, /* of the links between the nodes in `node` and all others */
+    ACTION_DELAY, /* of every link of each node in `node` */
     ACTION_LOSE,
     ACTION_TIME_OUT, /* of all queens in `node` at the same moment */
     ACTION_COUNT

@@ -13,6 +13,7 @@
 #include "base/reason.h"
 #include "model/action.h"
 #include "model/format.h"
+#include "model/link_faults.h"
 #include "model/model.h"
 #include "model/summary.h"
 #include "model/timeline.h"
@@ -53,10 +54,10 @@ bool diagnosis_has_faults(const struct model *model, const struct node *node)
 {
     for (size_t i = 0; node->has_health && i < node->health.fault_count; i++) {
         const struct hive_fault *fault = &node->health.faults[i];
-        if (fault->cut || fault->loss_percent > 0 || summary_is_delayed(model, fault))
+        if (fault->cut || fault->loss_percent > 0 || link_faults_is_delayed(model, node, fault))
             return true;
     }
-    return false;
+    return node->has_covered_delay;
 }
 
 /* In the order of importance. */
@@ -72,16 +73,18 @@ static int rank_link(const struct summary *summary, const struct node *to)
 /* "no link to q2,q4 delay q3 50ms lose q3 10%": faults of the links from this queen, the cut ones first. `is_own`:
  * not those that are the problem of another node, which is cut off from the leader or behind slow links, or
  * is a drone. */
-static void append_faults(const struct model *model, const struct summary *summary,
-                          const struct hive_health *health, bool is_own, char *text, size_t bytes)
+static void append_faults(const struct model *model, const struct summary *summary, const struct node *node,
+                          bool is_own, char *text, size_t bytes)
 {
+    const struct hive_health *health = &node->health;
     bool has_cut = false;
     for (int role = HIVE_ROLE_QUEEN; role <= HIVE_ROLE_DRONE; role++) { /* the end may not fit */
         for (size_t i = 0; i < health->fault_count; i++) {
             const struct hive_fault *fault = &health->faults[i];
             const struct node *to = model_node(model, fault->to);
             bool is_drone = to && to->role == HIVE_ROLE_DRONE;
-            if (!fault->cut || is_drone != (role == HIVE_ROLE_DRONE) || (is_own && is_cut_off(summary, to)))
+            if (!link_faults_is_cut(fault) || is_drone != (role == HIVE_ROLE_DRONE) ||
+                (is_own && is_cut_off(summary, to)))
                 continue;
             format_append(text, bytes, "%s%s", has_cut ? "," : "no link to ", model_name(model, fault->to));
             has_cut = true;
@@ -96,10 +99,10 @@ static void append_faults(const struct model *model, const struct summary *summa
             const char *name = model_name(model, fault->to);
             if (rank_link(summary, to) != rank)
                 continue;
-            if (!fault->cut && summary_is_delayed(model, fault))
+            if (!link_faults_is_cut(fault) && link_faults_is_delayed(model, node, fault))
                 format_append(text, bytes, "%sdelay %s %lldms", text[0] ? " " : "", name,
                               (long long)fault->delay_ms);
-            if (!fault->cut && fault->loss_percent > 0)
+            if (!link_faults_is_cut(fault) && fault->loss_percent > 0)
                 format_append(text, bytes, "%slose %s %g%%", text[0] ? " " : "", name, fault->loss_percent);
         }
     }
@@ -149,7 +152,7 @@ static void explain_queen(const struct model *model, const struct summary *summa
 {
     const struct hive_health *health = &node->health;
     const char *reason = queen_reason(summary, node);
-    append_faults(model, summary, health, is_own, text, bytes);
+    append_faults(model, summary, node, is_own, text, bytes);
     if (reason[0])
         format_append(text, bytes, "%s%s", text[0] ? " " : "", reason);
     else if (!text[0] && !health->ready && !is_electing(health))
@@ -214,7 +217,8 @@ static bool is_slow_drone(const struct model *model, const struct summary *summa
         return false;
     for (size_t i = 0; i < node->health.fault_count; i++) {
         const struct hive_fault *fault = &node->health.faults[i];
-        if (!fault->cut && (fault->loss_percent > 0 || summary_is_delayed(model, fault)))
+        if (!link_faults_is_cut(fault) &&
+            (fault->loss_percent > 0 || link_faults_is_delayed(model, node, fault)))
             return true;
     }
     return false;
@@ -223,7 +227,7 @@ static bool is_slow_drone(const struct model *model, const struct summary *summa
 bool diagnosis_is_unwell(const struct model *model, const struct summary *summary, const struct node *node)
 {
     char text[256];
-    return is_cut_off(summary, node) || node == behind_slow_links(summary) ||
+    return is_cut_off(summary, node) || node == behind_slow_links(summary) || node->has_covered_delay ||
            is_slow_drone(model, summary, node) || explain(model, summary, node, true, text, sizeof text);
 }
 
@@ -322,8 +326,22 @@ static void append_state(const struct model *model, const struct summary *summar
     }
 }
 
-/* Many links are easier to understand by the nodes that they separate from the leader. False: no link is cut,
- * except between followers and drones. */
+/* Finds the two ends of a cut link of a running drone. Returns false if there is none. */
+static bool find_cut_of_drone(const struct model *model, const struct node *ends[2])
+{
+    for (size_t i = model->queen_count; i < model->node_count; i++) {
+        ends[1] = model->nodes[i];
+        for (size_t j = 0; ends[1]->condition == CONDITION_UP && j < ends[1]->health.fault_count; j++) {
+            const struct hive_fault *fault = &ends[1]->health.faults[j];
+            ends[0] = link_faults_is_cut(fault) ? model_node(model, fault->to) : NULL;
+            if (ends[0])
+                return true;
+        }
+    }
+    return false;
+}
+
+/* Many links are easier to understand by the nodes that they separate from the leader. False: no link is cut. */
 static bool append_links(const struct model *model, const struct summary *summary,
                          struct diagnosis *diagnosis)
 {
@@ -342,6 +360,8 @@ static bool append_links(const struct model *model, const struct summary *summar
         if (node->condition == CONDITION_UP && is_cut_off(summary, node) && far_count++ < NAMES)
             far[far_count - 1] = node;
     }
+    if (!count && !far_count && summary->leader)
+        count = find_cut_of_drone(model, ends);
     if (!count && !far_count)
         return false;
     begin_cause(diagnosis, far_count ? far[0] : ends[0], ACTION_HEAL);
@@ -358,6 +378,41 @@ static bool append_links(const struct model *model, const struct summary *summar
                       far_count > 1 ? "are" : "is");
     }
     return true;
+}
+
+/* Returns true if each other running node that has faults reports a slow or lossy link to this node. */
+static bool is_slow_for_all(const struct model *model, const struct node *node)
+{
+    for (size_t i = 0; i < model->node_count; i++) {
+        const struct node *from = model->nodes[i];
+        bool is_slow = false;
+        if (from == node || from->condition != CONDITION_UP || !diagnosis_has_faults(model, from))
+            continue;
+        for (size_t j = 0; j < from->health.fault_count && !is_slow; j++) {
+            const struct hive_fault *fault = &from->health.faults[j];
+            is_slow = strcmp(fault->to, node->address) == 0 &&
+                      (fault->loss_percent > 0 || link_faults_is_delayed(model, from, fault));
+        }
+        if (!is_slow)
+            return false;
+    }
+    return true;
+}
+
+/* Appends "links of q1 and q2", or only "links" if the slow and lossy ones are not those of a few nodes. */
+static void append_slow_nodes(const struct model *model, const struct summary *summary,
+                              struct diagnosis *diagnosis)
+{
+    const struct node *behind = behind_slow_links(summary), *slow[NAMES + 1] = {behind};
+    int count = behind != NULL;
+    for (size_t i = 0; !behind && i < model->node_count && count <= NAMES; i++) {
+        if (is_slow_for_all(model, model->nodes[i]))
+            slow[count++] = model->nodes[i];
+    }
+    if (count > NAMES)
+        count = 0;
+    format_append(diagnosis->text, sizeof diagnosis->text, "links%s", count ? " of " : "");
+    append_names(slow, count, diagnosis);
 }
 
 /* Delays and losses as one cause. False: no link has any. */
@@ -384,14 +439,42 @@ static bool append_slow_links(const struct model *model, const struct summary *s
         format_append(text, sizeof diagnosis->text, "the link %s - %s", links->ends[0]->name,
                       links->ends[1]->name);
     else
-        format_append(text, sizeof diagnosis->text, "links%s%s", behind ? " of " : "",
-                      behind ? behind->name : "");
+        append_slow_nodes(model, summary, diagnosis);
     if (links->has_delay)
         format_append(text, sizeof diagnosis->text, " %s slow%s", is_one ? "is" : "are",
                       links->has_loss ? " and" : "");
     if (links->has_loss)
         format_append(text, sizeof diagnosis->text, " %s packets", is_one ? "loses" : "lose");
     return true;
+}
+
+/* Such a delay has no effect between queens now, but returns with the normal speed. */
+static void append_covered_delays(const struct model *model, struct diagnosis *diagnosis)
+{
+    const struct node *first[NAMES];
+    int count = 0;
+    for (size_t i = 0; i < model->queen_count; i++) {
+        if (model->nodes[i]->has_covered_delay && count++ < NAMES)
+            first[count - 1] = model->nodes[i];
+    }
+    if (!count)
+        return;
+    begin_cause(diagnosis, first[0], ACTION_HEAL);
+    format_append(diagnosis->text, sizeof diagnosis->text, "slow motion covers the delay of ");
+    if (count > NAMES)
+        format_append(diagnosis->text, sizeof diagnosis->text, "%d queens", count);
+    else
+        append_names(first, count, diagnosis);
+}
+
+/* A candidate does not count for the leader's majority, although nothing is wrong with it. */
+static void append_challengers(const struct model *model, const struct summary *summary,
+                               struct diagnosis *diagnosis)
+{
+    for (size_t i = 0; i < model->queen_count && summary->queens_up < summary->queens; i++) {
+        if (summary_is_challenger(summary, model->nodes[i]))
+            add_cause(diagnosis, "%s has started an election", model->nodes[i]->name);
+    }
 }
 
 /* The queen has a problem of its own, such as a log that it cannot read, and not only no leader. */
@@ -603,13 +686,17 @@ static void append_causes(const struct model *model, const struct summary *summa
     bool are_drones_first = summary->leader && summary->spare >= 0 && summary->drones_up == 0;
     if (are_drones_first)
         append_states(model, summary, HIVE_ROLE_DRONE, diagnosis);
-    append_states(model, summary, HIVE_ROLE_QUEEN, diagnosis);
+    /* If the running queens would be a majority, those that are down must not get the blame. */
+    bool are_links_first = quorum_lacks_links(model, summary);
+    if (!are_links_first)
+        append_states(model, summary, HIVE_ROLE_QUEEN, diagnosis);
     append_addressless(model, summary, diagnosis);
     bool has_links = append_links(model, summary, diagnosis);
-    if (summary->leader)
-        has_links |= append_slow_links(model, summary, diagnosis);
-    else if (!diagnosis->text[0])
-        append_slow_links(model, summary, diagnosis);
+    has_links |= append_slow_links(model, summary, diagnosis);
+    if (are_links_first)
+        append_states(model, summary, HIVE_ROLE_QUEEN, diagnosis);
+    append_challengers(model, summary, diagnosis);
+    append_covered_delays(model, diagnosis);
     append_unwell(model, summary, HIVE_ROLE_QUEEN, has_links, diagnosis);
     if (!are_drones_first)
         append_states(model, summary, HIVE_ROLE_DRONE, diagnosis);

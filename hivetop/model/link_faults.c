@@ -8,6 +8,24 @@
 #define FIRST_RESEND_MS       200  /* a lost packet is sent again after this time, which then doubles */
 #define STALLED_SHARE         0.1  /* of the packets, which are lost often enough to cause a timeout */
 
+bool link_faults_is_cut(const struct hive_fault *fault)
+{
+    return fault->cut || fault->loss_percent >= 100;
+}
+
+bool link_faults_is_delayed(const struct model *model, const struct node *from,
+                            const struct hive_fault *fault)
+{
+    /* The node's answer may be from before the end of slow motion. */
+    int64_t slow = MAX(model->slow, MIN(from->health.slow, HIVE_SLOWEST));
+    if (fault->jitter_ms > 0 || fault->delay_ms > HIVE_SLOW_MESSAGE_MS * slow)
+        return true;
+    const struct node *to = fault->delay_ms > 0 ? model_node(model, fault->to) : NULL;
+    if (!to || from->has_covered_delay || to->has_covered_delay)
+        return false;
+    return from->role == HIVE_ROLE_DRONE || to->role == HIVE_ROLE_DRONE; /* slow motion leaves those alone */
+}
+
 /* Queens report the lower end of their range of timeouts, and the upper end is usually twice as much. */
 int64_t link_faults_delay_ms(const struct model *model)
 {

@@ -1,8 +1,17 @@
-/* Suggests faults of links that have a visible effect at the cluster's present election timeouts. Pure. */
+/* Classifies the faults of links, and suggests faults that have a visible effect at the cluster's present
+ * election timeouts. Pure. */
 #ifndef MODEL_LINK_FAULTS_H
 #define MODEL_LINK_FAULTS_H
 
 #include "model/model.h"
+
+/* Returns true if no packet gets through: the link is cut, or loses all packets. */
+bool link_faults_is_cut(const struct hive_fault *fault);
+
+/* Returns true if this rule of the node `from` has a delay besides that of slow motion, which is no fault. The
+ * short delays of a queen with `has_covered_delay` do not count either, as they are reported together. */
+bool link_faults_is_delayed(const struct model *model, const struct node *from,
+                            const struct hive_fault *fault);
 
 /* Returns a delay whose beginning makes a follower time out, and with which a leader cannot stay. */
 int64_t link_faults_delay_ms(const struct model *model);

@@ -14,6 +14,7 @@
 #include "hive/memory.h"
 #include "model/action.h"
 #include "model/events.h"
+#include "model/link_faults.h"
 #include "model/model_private.h"
 #include "model/timeline.h"
 #include "reports/checks.h"
@@ -457,7 +458,7 @@ static void check(struct model *model, const struct node *node)
 static bool has_cut_links(const struct node *node)
 {
     for (size_t i = 0; node->has_health && i < node->health.fault_count; i++) {
-        if (node->health.faults[i].cut)
+        if (link_faults_is_cut(&node->health.faults[i]))
             return true;
     }
     return false;
@@ -740,6 +741,7 @@ static void take_listed_node(struct model *model, const struct hive_cluster_file
     node->is_supervised = true;
     node->is_remote = entry->host != NULL;
     node->peer_port = entry->peer_port;
+    node->has_covered_delay = entry->has_covered_delay;
     node->state = entry->state;
     node->process = entry->process;
     node->exit_status = entry->exit_status;

@@ -54,6 +54,8 @@ struct node {
     /* It runs on another host, so `process` only stands for it. */
     bool is_remote;
     int peer_port; /* or 0 */
+    /* Its links have a delay that slow motion covers, so its own rules do not show it. */
+    bool has_covered_delay;
     enum hive_node_state state;
     struct hive_process process;
     int exit_status;

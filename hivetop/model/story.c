@@ -41,14 +41,15 @@ static const struct {
 };
 
 /* Returns true if the event separates the nodes in the list `side` from all others. The event's list of the
- * others may lack its last drones if it is long. */
+ * others may lack its last drones if it is long. An empty list stands for all nodes. */
 static bool is_partition(const struct model *model, const struct hive_event *event, const char *side)
 {
     for (size_t i = 0; i < model->node_count; i++) {
         const struct node *node = model->nodes[i];
         bool is_inside = story_has_name(side, node->name), is_peer = story_has_name(event->peer, node->name);
-        if (is_inside != story_has_name(event->node, node->name) ||
-            (node->is_supervised && node->role == HIVE_ROLE_QUEEN && is_inside == is_peer))
+        bool is_named = !event->node[0] || story_has_name(event->node, node->name);
+        bool must_be_listed = event->peer[0] && node->is_supervised && node->role == HIVE_ROLE_QUEEN;
+        if (is_inside != is_named || (must_be_listed && is_inside == is_peer))
             return false;
     }
     return true;
@@ -65,7 +66,7 @@ static bool is_own_link_action(const struct model *model, const struct hive_even
     if (event->reason[0])
         return false; /* with a reason, only a delay or a loss has begun or ended */
     if (own->kind == ACTION_PARTITION)
-        return event->kind == HIVE_EVENT_CUT && is_partition(model, event, own->node);
+        return event->kind == HIVE_EVENT_CUT && event->peer[0] && is_partition(model, event, own->node);
     return own->kind == looks[event->kind].action && strcmp(own->node, event->node) == 0 &&
            strcmp(own->other, event->peer) == 0;
 }

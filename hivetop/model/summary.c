@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "base/reason.h"
+#include "model/link_faults.h"
 #include "model/timeline.h"
 
 /* A leader receives replies from each follower several times a second. After this time without one, the
@@ -266,13 +267,25 @@ static bool follows_unseen(const struct model *model, const struct node *node)
     return leader ? is_unseen(leader) : node->health.leader[0] || node->report.has_parts;
 }
 
+/* Returns true if the leader has given the drone up. It soon stops listing such a drone, but does not list a
+ * new one yet either. */
+static bool is_given_up(const struct summary *summary, const struct node *node)
+{
+    const struct hive_drone_health *drone = summary_drone(summary, node->address);
+    if (drone)
+        return drone->state == HIVE_DRONE_LOST;
+    if (!summary->leader || node->health.ready)
+        return false;
+    return summary->leader->report.lost_drone_count > 0 || node->health.fault_count > 0;
+}
+
 /* The queens were added before. */
 static void add_drone(const struct model *model, struct summary *summary, const struct node *node)
 {
     summary->drones++;
     bool is_cut_off = summary->leader && quorum_is_cut(summary->leader, node);
     bool is_up_elsewhere = summary_is_up_elsewhere(model, summary, node);
-    summary->drones_up += (is_up(node) || is_up_elsewhere) && !is_cut_off;
+    summary->drones_up += (is_up(node) || is_up_elsewhere) && !is_cut_off && !is_given_up(summary, node);
     summary->has_drones_elsewhere |= is_up_elsewhere;
     if (is_unseen(node) && !is_cut_off && !is_up_elsewhere) {
         const struct hive_drone_health *drone = summary_drone(summary, node->address);
@@ -295,17 +308,12 @@ static int count_votes(const struct summary *summary)
     return votes;
 }
 
-bool summary_is_delayed(const struct model *model, const struct hive_fault *fault)
-{
-    return fault->jitter_ms > 0 || fault->delay_ms > HIVE_SLOW_MESSAGE_MS * model->slow;
-}
-
 static void add_slow_links(const struct model *model, const struct node *node, struct slow_links *links)
 {
     for (size_t i = 0; is_up(node) && i < node->health.fault_count; i++) {
         const struct hive_fault *fault = &node->health.faults[i];
-        bool is_delayed = summary_is_delayed(model, fault), is_lossy = fault->loss_percent > 0;
-        if (fault->cut || (!is_delayed && !is_lossy))
+        bool is_delayed = link_faults_is_delayed(model, node, fault), is_lossy = fault->loss_percent > 0;
+        if (link_faults_is_cut(fault) || (!is_delayed && !is_lossy))
             continue;
         if (!links->has_delay && !links->has_loss) { /* the first one */
             links->ends[0] = node;
@@ -402,6 +410,15 @@ static double harmless_delay_ms(const struct model *model, const struct summary 
     return MIN(shortest_ms / 3, MIN(connecting_ms, WRITING_DELAY_MS));
 }
 
+/* Returns true if this rule of the queen `from` can make elections fail. */
+static bool is_harmful(const struct model *model, const struct node *from, const struct hive_fault *fault,
+                       double harmless_ms)
+{
+    double longest_ms = (double)fault->delay_ms + (double)fault->jitter_ms;
+    bool is_too_slow = longest_ms > harmless_ms && link_faults_is_delayed(model, from, fault);
+    return fault->cut || fault->loss_percent > 0 || is_too_slow;
+}
+
 /* Returns true if a link between two working voters has a fault that the count of voters does not cover. The
  * next majority may depend on that link, and a long delay or a loss can make each of its elections fail. A
  * queen that is cut off from the leader is not counted anyway, so its other cuts do not matter. */
@@ -412,32 +429,53 @@ static bool has_faulty_links(const struct model *model, const struct summary *su
         const struct node *from = model->nodes[i];
         for (size_t j = 0; is_up(from) && j < from->health.fault_count; j++) {
             const struct hive_fault *fault = &from->health.faults[j];
-            double longest_ms = (double)fault->delay_ms + (double)fault->jitter_ms;
-            bool is_too_slow = summary_is_delayed(model, fault) && longest_ms > harmless_ms;
-            if (!fault->cut && fault->loss_percent <= 0 && !is_too_slow)
+            if (!is_harmful(model, from, fault, harmless_ms))
                 continue;
             const struct node *to = model_node(model, fault->to);
             if (!is_working_voter(model, summary, from) || !is_working_voter(model, summary, to))
                 continue;
-            if (!fault->cut || (is_in_contact(model, summary, from) && is_in_contact(model, summary, to)))
+            if (!link_faults_is_cut(fault) ||
+                (is_in_contact(model, summary, from) && is_in_contact(model, summary, to)))
                 return true;
         }
     }
     return false;
 }
 
+bool summary_is_challenger(const struct summary *summary, const struct node *node)
+{
+    const struct node *leader = summary->leader;
+    return leader && is_up(node) && node->health.raft_state == HIVE_RAFT_CANDIDATE &&
+           node->health.term > leader->health.term && !quorum_is_cut(leader, node);
+}
+
+/* Returns true if the leader lacks its majority only because followers have begun a later election. It steps
+ * down when their next message arrives. */
+static bool is_leader_outdated(const struct model *model, const struct summary *summary)
+{
+    int missing = summary->needed - summary->queens_up, challengers = 0;
+    for (size_t i = 0; i < model->queen_count; i++)
+        challengers += summary_is_challenger(summary, model->nodes[i]);
+    return missing > 0 && challengers >= missing;
+}
+
 void summary_of(const struct model *model, struct summary *summary)
 {
     *summary = (struct summary){0};
-    for (size_t i = 0; i < model->node_count; i++) {
-        add_slow_links(model, model->nodes[i], &summary->slow_links);
-        if (model->nodes[i]->role == HIVE_ROLE_QUEEN)
-            add_queen(summary, model->nodes[i]);
-        else
-            add_drone(model, summary, model->nodes[i]);
-    }
+    for (size_t i = 0; i < model->queen_count; i++)
+        add_queen(summary, model->nodes[i]);
     find_facts(model, summary);
     count_voters(model, summary);
+    if (is_leader_outdated(model, summary)) {
+        summary->leader = NULL;
+        summary->queens_up = summary->queens_unseen = 0;
+        count_voters(model, summary);
+    }
+    for (size_t i = 0; i < model->node_count; i++) {
+        add_slow_links(model, model->nodes[i], &summary->slow_links);
+        if (model->nodes[i]->role == HIVE_ROLE_DRONE)
+            add_drone(model, summary, model->nodes[i]);
+    }
     bool is_up_any = false;
     for (size_t i = 0; i < model->queen_count; i++)
         is_up_any |= is_up(model->nodes[i]);
@@ -581,7 +619,8 @@ const char *summary_state(const struct summary *summary, const struct node *node
 static bool has_cut(const struct node *from, const struct node *to)
 {
     for (size_t i = 0; from->condition == CONDITION_UP && i < from->health.fault_count; i++) {
-        if (from->health.faults[i].cut && strcmp(from->health.faults[i].to, to->address) == 0)
+        if (link_faults_is_cut(&from->health.faults[i]) &&
+            strcmp(from->health.faults[i].to, to->address) == 0)
             return true;
     }
     return false;
@@ -616,6 +655,9 @@ static bool is_cut_after(const struct action *action, const struct node *one, co
     if (action && action->kind == ACTION_PARTITION &&
         action_names_node(action, one->name) != action_names_node(action, other->name))
         return true;
+    if (action && action->kind == ACTION_LOSE && action->change.loss_percent >= 100 &&
+        (action_names_node(action, one->name) || action_names_node(action, other->name)))
+        return true;
     return quorum_is_cut(one, other);
 }
 
@@ -643,6 +685,24 @@ bool quorum_exists(const struct model *model, const struct summary *summary)
     return has_quorum(model, summary, NULL);
 }
 
+bool quorum_lacks_links(const struct model *model, const struct summary *summary)
+{
+    double harmless_ms = harmless_delay_ms(model, summary);
+    int running = quorum_count_left(model, summary, NULL);
+    for (size_t i = 0; i < model->queen_count; i++) {
+        const struct node *from = model->nodes[i];
+        int reached = counts(model, summary, from) ? running : 0;
+        for (size_t j = 0; j < from->health.fault_count; j++) {
+            const struct hive_fault *fault = &from->health.faults[j];
+            const struct node *to = model_node(model, fault->to);
+            reached -= to && counts(model, summary, to) && is_harmful(model, from, fault, harmless_ms);
+        }
+        if (reached >= summary->needed)
+            return false;
+    }
+    return running >= summary->needed;
+}
+
 int quorum_count_left(const struct model *model, const struct summary *summary, const struct action *action)
 {
     int left = 0;
@@ -655,7 +715,7 @@ bool quorum_is_lost_by(const struct model *model, const struct action *action)
 {
     struct summary summary;
     if (action->kind != ACTION_KILL && action->kind != ACTION_STOP && action->kind != ACTION_PAUSE &&
-        action->kind != ACTION_RESTART && action->kind != ACTION_CUT && action->kind != ACTION_PARTITION)
+        action->kind != ACTION_RESTART && action->kind != ACTION_CUT && !action_is_on_side(action))
         return false;
     summary_of(model, &summary);
     return has_quorum(model, &summary, NULL) && !has_quorum(model, &summary, action);

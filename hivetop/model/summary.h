@@ -13,7 +13,7 @@ struct slow_links {
 };
 
 struct summary {
-    /* Of the newest term, and answering; NULL: none. */
+    /* Of the newest term, and answering. NULL: there is none, or its majority has begun a later election. */
     const struct node *leader;
     /* The leader's term; without a leader, the newest that was reported. */
     uint64_t term;
@@ -39,7 +39,7 @@ struct summary {
     /* How many more voters may fail; negative if the majority is lost. It is 0, too, if links between the
      * remaining voters are cut, lossy or too slow for elections, since nothing can be promised then. */
     int spare;
-    /* `drones_up`: they answer or the leader reaches them, and their link to it is not cut. */
+    /* `drones_up`: they answer or the leader reaches them, their link to it is not cut, and it has not given them up. */
     int drones_up, drones;
     /* They do not answer us, but the leader has not given them up. */
     int drones_unseen;
@@ -62,6 +62,9 @@ void summary_count(const struct summary *summary, char *text, size_t bytes);
 /* The queen has answered when it could know the leader, and has another one, or looks for one. */
 bool summary_is_elsewhere(const struct model *model, const struct node *leader, const struct node *node);
 
+/* Returns true if the queen is a candidate in a term that the leader is about to learn of. */
+bool summary_is_challenger(const struct summary *summary, const struct node *node);
+
 /* The drone answers the leader, but not us. That is no fault: clients need drones only for output and
  * data. */
 bool summary_is_up_elsewhere(const struct model *model, const struct summary *summary,
@@ -69,9 +72,6 @@ bool summary_is_up_elsewhere(const struct model *model, const struct summary *su
 
 /* A warning that all nodes report, and that stops all writes. */
 bool summary_is_alarm(const struct hive_warning *warning);
-
-/* Slow motion delays all links between queens, which is no fault. */
-bool summary_is_delayed(const struct model *model, const struct hive_fault *fault);
 
 /* The role of a queen in its last answer: "follower", "pre-vote", "CANDIDATE", "LEADER", "learner" or
  * "removed". Empty: unknown. */
@@ -104,6 +104,9 @@ bool summary_is_voter(const struct summary *summary, const struct node *node);
 
 /* A voter reaches a majority, itself included. */
 bool quorum_exists(const struct model *model, const struct summary *summary);
+
+/* Returns true if enough voters run, but none reaches a majority over links on which elections are sure to work. */
+bool quorum_lacks_links(const struct model *model, const struct summary *summary);
 
 /* Returns the number of voters that will still work after the action, even if their links are cut. */
 int quorum_count_left(const struct model *model, const struct summary *summary, const struct action *action);

@@ -125,6 +125,7 @@ void recording_write_nodes(struct recording_writer *writer, const struct model *
         struct hive_cluster_file_node *listed = &file.nodes[file.node_count++];
         listed->role = node->role;
         listed->peer_port = node->peer_port;
+        listed->has_covered_delay = node->has_covered_delay;
         listed->state = node->state;
         listed->process = node->process;
         listed->exit_status = node->exit_status;

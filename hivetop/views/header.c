@@ -206,15 +206,43 @@ static void offer(struct hint *hint, const struct node *node, bool is_selected, 
     }
 }
 
+/* With marks, the key that helps would do something else, so they have to go first. Escape removes them only on the main screen. */
+static void offer_unmarking(const struct view *view, struct hint *hint, int next_code, const char *next_word)
+{
+    if (!view->ui->top->below)
+        *hint = (struct hint){KEYS_ESCAPE, "unmark", next_code, next_word};
+    else if (ui_shows(view->ui, SHOWS_OVERVIEW))
+        *hint = (struct hint){.code = KEYS_ESCAPE, .word = "back"};
+}
+
+/* Offers X for all links. With two marked nodes, X would cut or heal only the link between them. */
+static void offer_healing(const struct view *view, struct hint *hint)
+{
+    const struct node *marked[UI_MARKS];
+    if (ui_marked(view->ui, view->model, marked) == 2)
+        offer_unmarking(view, hint, 'X', "heal");
+    else
+        *hint = (struct hint){.code = 'X', .word = "heal the links"};
+}
+
+/* Returns true if the node is marked, and all other marked nodes need the same remedy. */
+static bool are_marked_like(const struct view *view, const struct node *node)
+{
+    const struct node *marked[UI_MARKS];
+    for (size_t i = ui_marked(view->ui, view->model, marked); i-- > 0;) {
+        if (marked[i]->condition != node->condition)
+            return false;
+    }
+    return ui_is_marked(view->ui, node);
+}
+
 /* Which keys help now. `code` is 0 if none does. */
 static void find_hint(const struct view *view, const struct diagnosis *diagnosis, struct hint *hint)
 {
     static const struct {
         int code;
         const char *word;
-    } remedies[ACTION_COUNT] = {[ACTION_RESTART] = {'R', "restart"},
-                                [ACTION_RESUME] = {'P', "resume"},
-                                [ACTION_HEAL] = {'X', "heal the links"}};
+    } remedies[ACTION_COUNT] = {[ACTION_RESTART] = {'R', "restart"}, [ACTION_RESUME] = {'P', "resume"}};
     const struct ui *ui = view->ui;
     const struct node *node = model_node(view->model, diagnosis->node), *selected = view->selected;
     if (node && selected && node->condition != CONDITION_UP && selected->condition == node->condition &&
@@ -233,12 +261,13 @@ static void find_hint(const struct view *view, const struct diagnosis *diagnosis
                (!view->model->has_launcher || view->model->is_launcher_suspended)) {
         *hint = (struct hint){.code = 'q', .word = "quit"};
     } else if (node && can_act && diagnosis->remedy == ACTION_HEAL) {
-        if (ui_link_action(ui, view->model) == ACTION_HEAL) /* and does not cut the marked one */
-            *hint = (struct hint){.code = 'X', .word = "heal the links"};
+        offer_healing(view, hint);
     } else if (is_launchers && can_act && diagnosis->remedy && ui->selection.marked[0][0]) {
-        if (ui_is_marked(ui, node)) { /* otherwise, the key would not reach it */
+        if (are_marked_like(view, node)) {
             hint->code = remedies[diagnosis->remedy].code;
             snprintf(hint->word, sizeof hint->word, "%s the marked", remedies[diagnosis->remedy].word);
+        } else {
+            offer_unmarking(view, hint, 0, NULL);
         }
     } else if (is_launchers && can_act && diagnosis->remedy) {
         offer(hint, node, is_selected, remedies[diagnosis->remedy].code, remedies[diagnosis->remedy].word,
@@ -259,11 +288,18 @@ static void find_hint(const struct view *view, const struct diagnosis *diagnosis
         *hint = (struct hint){0};
 }
 
+static int key_width(int code)
+{
+    return code == KEYS_ESCAPE ? (int)strlen("Esc") : 1;
+}
+
 static void draw_step(struct cells *cells, int column, int row, int code, const char *word)
 {
-    cells_draw(cells, column, row, STYLE_KEY, (wchar_t)code);
-    cells_tag(cells, column, row, 1, TAG(TAG_KEY, code));
-    cells_put(cells, column + 2, row, cells_width(word), STYLE_NORMAL, word);
+    const char letter[] = {(char)code, '\0'};
+    int width =
+        cells_put(cells, column, row, key_width(code), STYLE_KEY, code == KEYS_ESCAPE ? "Esc" : letter);
+    cells_tag(cells, column, row, width, TAG(TAG_KEY, code));
+    cells_put(cells, column + width + 1, row, cells_width(word), STYLE_NORMAL, word);
 }
 
 /* Returns the columns that are left for the text. The next key is shown only if that leaves `wanted`. */
@@ -273,14 +309,14 @@ static int draw_hint(const struct hint *hint, struct cells *cells, struct area a
     char word[sizeof hint->word + sizeof then];
     if (!hint->code)
         return area.columns;
-    int room = area.columns - 2 - cells_width(hint->word);
+    int room = area.columns - key_width(hint->code) - 1 - cells_width(hint->word);
     int next = hint->next_code ? 2 + cells_width(hint->next_word) : 0;
     if (room < least || room - cells_width(then) - next - 2 < wanted)
         next = 0;
     snprintf(word, sizeof word, "%s%s", hint->word, next ? then : "");
     if (room < least)
         word[strcspn(word, " ")] = '\0'; /* only the verb */
-    int left = area.columns - 2 - cells_width(word) - next;
+    int left = area.columns - key_width(hint->code) - 1 - cells_width(word) - next;
     draw_step(cells, area.column + left, area.row, hint->code, word);
     if (next)
         draw_step(cells, area.column + area.columns - next, area.row, hint->next_code, hint->next_word);

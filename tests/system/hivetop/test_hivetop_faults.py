@@ -1,5 +1,6 @@
 """The keys F and V of hivetop, judged by what the launcher and the queens report."""
 
+import itertools
 import json
 
 import pytest
@@ -46,14 +47,14 @@ def test_the_suggested_delay_deposes_the_leader_and_x_heals(state, open_terminal
     terminal.await_text("^ WELL")
 
 
-def test_a_typed_loss_applies_between_the_marked_nodes_and_all_others(state, open_terminal):
+def test_a_typed_loss_applies_to_every_link_of_the_marked_nodes(state, open_terminal):
     terminal = watch(state, open_terminal)
     terminal.select("q2")
     terminal.press("Space", "Space", "F", "Down", "0.5%", "Enter")
     confirm(terminal, "Lose 0.5% of the packets of q2,q3")
-    terminal.await_text("made lossy between q2, q3 and q1 by you")
+    terminal.await_text("all links of q2, q3 were made lossy by you")
     losses = {(link["from"], link["to"]): link["loss_percent"] for link in links_of(state)}
-    assert losses == dict.fromkeys([("q1", "q2"), ("q2", "q1"), ("q1", "q3"), ("q3", "q1")], 0.5)
+    assert losses == dict.fromkeys(itertools.permutations(("q1", "q2", "q3"), 2), 0.5)
 
 
 def wins_after(state, term):

@@ -383,7 +383,7 @@ TEST(nodes_that_answer_can_be_unwell)
     fixture_node(model, "q1")->health.drones[1].state = HIVE_DRONE_LOST;
     summary_of(model, &summary);
     diagnosis_make(model, &summary, &diagnosis);
-    assert_string_equal(diagnosis.text, "not all is well: q3: no space left on device, "
+    assert_string_equal(diagnosis.text, "2 of 3 drones are up: q3: no space left on device, "
                                         "d2: leader unreachable");
     assert_int_equal(diagnosis.remedy, ACTION_NONE);
 }
@@ -927,7 +927,8 @@ TEST(slow_and_lossy_links_are_named_and_marked_like_cut_ones)
          "q2q3"},
         {"q2d1 d1q2", {.delay_ms = 20}, "the link q2 - d1 is slow", "d1"},
         {"q1q2 q2q1 q2q3 q3q2 q2d1 d1q2", {.loss_percent = 40}, "links of q2 lose packets", "q2"},
-        {"q1d1 q2d1 q3d1", {.loss_percent = 100}, "links of d1 lose packets", "d1"},
+        {"q1d1 q2d1 q3d1", {.loss_percent = 99}, "links of d1 lose packets", "d1"},
+        {"q1d1 q2d1 q3d1", {.loss_percent = 100}, "d1 is cut off from the leader", "d1"},
         {"q1q2 q2q1 q1q3 q3q1", {.delay_ms = 20}, "links of q1 are slow", "q1"},
         {"q2q3 q3q2 q4q5 q5q4", {.delay_ms = 20}, "links are slow", "q2q3q4q5"},
         {"q1d1 d1q1 q2d1 d1q2 q1d2 d2q1 q2d2 d2q2", {.loss_percent = 30}, "links lose packets", "d1d2"},

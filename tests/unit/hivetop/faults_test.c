@@ -153,3 +153,41 @@ TEST(both_keys_work_in_the_picture_and_from_the_palette)
     assert_string_equal(request_after(scene, "v\tVy").node, "q3");
     assert_string_equal(request_after(scene, "F\ry").from, "q3");
 }
+
+/* ---- the first two lines ---- */
+
+TEST(a_total_loss_needs_the_name_if_it_leaves_no_majority)
+{
+    enable_faults(scene, 150);
+    for (unsigned marks = 1; marks < 32; marks++) {
+        reset_ui(scene, 500);
+        for (int i = 0; i < 5; i++)
+            press(scene, marks >> i & 1 ? " " : "j");
+        expect_mode(scene, "Fj100\r", IN_QUESTION);
+        assert_int_equal(needs_name(scene), __builtin_popcount(marks) >= 3);
+    }
+}
+
+TEST(followers_that_were_timed_out_are_in_an_election_and_not_out_of_contact)
+{
+    const struct fixture_queen candidate = {.state = HIVE_RAFT_CANDIDATE, .term = 4};
+    struct fixture_queen leader = {
+        .state = HIVE_RAFT_LEADER, .term = 3, .transitions = {{9000, 3, HIVE_RAFT_LEADER}}};
+    fixture_answer_queen(&scene->model, 1, 5, 3, &leader);
+    for (int queen = 2; queen <= 5; queen++) {
+        fixture_answer_queen(&scene->model, queen, 5, 0, &candidate);
+        assert_shows(scene, queen < 4 ? "q2 has started an election" : "the queens are electing one");
+    }
+    assert_shows(scene, "queens 5/5");
+}
+
+TEST(a_drone_that_the_leader_has_given_up_is_not_counted)
+{
+    struct node *leader = fixture_node(&scene->model, "q1");
+    leader->health.drones[2].state = HIVE_DRONE_LOST;
+    assert_shows(scene, "DRONES 2/3");
+    leader->health.drone_count--;
+    leader->report.lost_drone_count++;
+    fixture_node(&scene->model, "d3")->health.ready = false;
+    assert_shows(scene, "DRONES 2/3");
+}
