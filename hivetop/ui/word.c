@@ -28,8 +28,8 @@ static bool begins_word(int first, int second)
         return strchr("aeo\r", tolower(second));
     case 'q':
         return tolower(second) == 'u';
-    default: /* a command that has only closed a page is pressed again */
-        return second != first;
+    default: /* any key closes a page; the user may then press it again, move or quit */
+        return second != first && !strchr("jkq", second);
     }
 }
 

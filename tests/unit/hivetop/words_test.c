@@ -74,6 +74,8 @@ TEST(a_generated_word_does_nothing_in_any_dialog)
             word[at] = (char)('a' + rand_r(&seed) % 26);
         open_dialog(scene, keys[i % LENGTH(keys)]);
         bool is_page = mode_of(scene) == IN_HELP || mode_of(scene) == IN_CHECKS;
+        if (is_page && word[1] && strchr("jkq", word[1]))
+            continue; /* these stay commands after the key that closes a page */
         const struct screen *wanted = is_page ? &overview_screen : scene->ui.top->screen;
         if (type_word(scene, word, rand_r(&seed) % 3, 50 + rand_r(&seed) % 900) ||
             scene->ui.top->screen != wanted)
