@@ -130,6 +130,8 @@ static void report_action(struct action_request *request, const struct result *r
         action_failure(action, result->is_unknown, result->problem, text, sizeof text);
         model_take_action_failed(client->model, action, result->is_unknown, result->problem);
         ui_set_status(client->ui, client->model, EVENT_BAD, "%s", text);
+        if (action->kind == ACTION_TRANSFER)
+            memcpy(client->transfer.failure, client->ui->status.text, sizeof client->transfer.failure);
         return;
     }
     model_take_action_done(client->model, action);
@@ -146,6 +148,20 @@ static void report_action(struct action_request *request, const struct result *r
     ui_set_status(client->ui, client->model, EVENT_GOOD, "%s %s%s%s",
                   is_of_last_batch ? client->changed : object, done, is_new ? " as " : "", is_new ? id : "");
     client->ui->status.repeats_event = !is_new;
+}
+
+void action_client_follow_transfer(struct action_client *client)
+{
+    const char *failure = client->transfer.failure;
+    if (!failure[0] || strcmp(failure, client->ui->status.text) != 0)
+        return;
+    const struct node *leader = summary_leader(client->model);
+    if (!leader || leader->health.term <= client->transfer.term)
+        return;
+    bool has_target_won = strcmp(leader->name, client->transfer.node) == 0;
+    ui_set_status(client->ui, client->model, has_target_won ? EVENT_GOOD : EVENT_BAD,
+                  "after the attempted handover to %s, %s won the election of term %llu",
+                  client->transfer.node, leader->name, (unsigned long long)leader->health.term);
 }
 
 /* Tells the user whether the queens have accepted the program or service that `request` submitted. */
@@ -274,6 +290,10 @@ static void send_action(struct action_client *client, const struct action *actio
         return;
     request->action = *action;
     model_take_action(client->model, action);
+    if (leader && action->kind == ACTION_TRANSFER) {
+        memcpy(client->transfer.node, action->node, sizeof client->transfer.node);
+        client->transfer.term = leader->health.term;
+    }
     if (leader && action->kind == ACTION_TRANSFER && model_system(client->model)->change) {
         transfer(request, leader);
     } else if (leader) {

@@ -331,6 +331,7 @@ int app_turn(struct app *app)
         return turn_replay(app);
     poller_turn(&app->poller, now_ms);
     follow_replacement(app);
+    action_client_follow_transfer(&app->action_client);
     flush_record(app, now_ms);
     app->ui.rights.no_actions = source_no_actions(&app->source, &app->model);
     int wait_ms = poller_wait_ms(&app->poller, now_ms);

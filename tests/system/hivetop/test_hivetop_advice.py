@@ -3,6 +3,7 @@
 With HIVE_KEY_PAIRS=N, N generated pairs of keys are played for each speed and size, from the seed HIVE_KEY_SEED. Each pair and its
 screen are printed."""
 
+import contextlib
 import json
 import os
 import random
@@ -87,8 +88,10 @@ def test_a_handover_that_fails_says_that_it_began(state, open_terminal):
     state.order("delay", follower, "others", "1500ms")
 
     def has_begun():
-        result = state.run("transfer", follower)
-        assert result.returncode != 0, result
-        return "the handover began, but" in result.stderr
+        """The leader refuses to begin until the first delayed replies have arrived."""
+        player.play(Move("L", (follower,)))
+        with contextlib.suppress(AssertionError):
+            return player.terminal.await_text("the handover began, but", 5)
 
     await_(has_begun, "a handover begins")
+    player.terminal.await_text(f"after the attempted handover to {follower}, q. won the election")
