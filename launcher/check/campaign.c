@@ -16,6 +16,16 @@ bool campaign_await_replies(struct trial *trial, unsigned senders, int to, int64
     return (traffic_answered(trial, to) & senders) == senders;
 }
 
+void campaign_expect_votes(struct trial *trial, int candidate, unsigned voters, uint64_t term)
+{
+    for (; voters; voters &= voters - 1) {
+        const struct sender *voter = &trial->traffic.senders[FIRST_OF(voters)];
+        trial_expect_in_time(
+            trial, voter->granted_terms[candidate] >= term || voter->refused_terms[candidate] < term,
+            "a candidate did not get the planned votes");
+    }
+}
+
 void campaign_introduce(struct trial *trial, int replica, unsigned voters)
 {
     trial_draw(trial, STEP_LINKS, ALL & ~voters & ~ONLY(replica), 0, "r%d reaches %s; other links are cut",
@@ -223,6 +233,8 @@ static enum round_result run_round(struct trial *trial, struct campaign *campaig
     /* This is judged last, because a voter that has just voted for itself may send its refusal before its
      * own vote requests. */
     bool is_fair = campaign->term ? were_free(trial, campaign) : round > 0;
+    if (COUNT_OF(traffic_voters(&trial->traffic, candidate, campaign->term)) >= MAJORITY - 1)
+        return ROUND_UNCLEAR; /* the candidate got its votes, but did not use them in time */
     return have_run && is_fair && sender->appends == appends ? ROUND_REFUSED : ROUND_UNCLEAR;
 }
 

@@ -44,6 +44,10 @@ void campaign_introduce(struct trial *trial, int replica, unsigned voters);
  * are exchanged with `voters` first. Returns false if a candidate has sent no request. */
 bool campaign_keep_requests(struct trial *trial, unsigned candidates, unsigned voters);
 
+/* Marks the scenario as not tested if one of `voters` has only refused the candidate in `term` and later, as
+ * it does if the candidate's log lags, or if it has timed out first. Does nothing for the unknown term 0. */
+void campaign_expect_votes(struct trial *trial, int candidate, unsigned voters, uint64_t term);
+
 /* Waits up to `ms` until each of `senders` has sent a message to `to` since traffic_mark. Returns false if
  * one of them has not. */
 bool campaign_await_replies(struct trial *trial, unsigned senders, int to, int64_t ms);

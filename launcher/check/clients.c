@@ -295,9 +295,11 @@ void clients_await_answer(struct trial *trial, uint64_t number)
     TRIAL_AWAIT(trial, trial->requests[number].has_reply, SETTLE_MS);
     int64_t before = network_replica(trial->network, replica).sent;
     TRIAL_AWAIT(trial, trial->requests[number].has_reply, CHANCE_MS - SETTLE_MS);
-    if (!trial->requests[number].has_reply && network_replica(trial->network, replica).sent == before)
+    if (!trial->requests[number].has_reply && network_replica(trial->network, replica).sent == before) {
         trial_expect(trial, clients_await_broadcast(trial, ONLY(replica), CAPTURE_LAST),
                      "the replica under test sent nothing");
+        TRIAL_AWAIT(trial, trial->requests[number].has_reply, SETTLE_MS); /* its timers may have gone first */
+    }
 }
 
 struct wait clients_begin_wait(struct trial *trial, int64_t ms)

@@ -117,12 +117,24 @@ static void compare_entry(struct trial *trial, int from, const cJSON *status)
                   trial_peers(trial, first->replica | ONLY(from)).text);
 }
 
+static void record_role(struct trial *trial, int from)
+{
+    struct contract *contract = &trial->contract;
+    struct network_replica peer = network_replica(trial->network, from);
+    if (peer.role == HIVE_RAFT_LEADER) {
+        contract->has_led = true;
+        contract->led_terms[from] = peer.term;
+        contract->resigned &= ~ONLY(from);
+    } else if (peer.term && peer.term == contract->led_terms[from]) {
+        contract->resigned |= ONLY(from);
+    }
+}
+
 /* Ends the trial with a breach if two peers have reported that they lead in the same term. */
 static void compare_leaders(struct trial *trial, int from)
 {
     int leaders[2];
     uint64_t term = network_two_leaders(trial->network, leaders);
-    trial->contract.has_led |= network_replica(trial->network, from).role == HIVE_RAFT_LEADER;
     if (!term)
         return;
     unsigned both = ONLY(leaders[0]) | ONLY(leaders[1]);
@@ -175,6 +187,7 @@ void contract_on_status(void *context, int from, const cJSON *status)
     contract->ignores_snapshots |= strcmp(event, "no-snapshot") == 0;
     trial_expect(trial, strcmp(event, "expired") != 0, "a call failed before its late reply arrived");
     if (hive_json_has(status, "role")) {
+        record_role(trial, from);
         compare_terms(trial, from);
         compare_leaders(trial, from);
     }

@@ -50,6 +50,10 @@ struct contract {
     int64_t accepted_id;
     /* By peer: the index that Start has returned last, and the highest term that GetState has reported. */
     int64_t started_indexes[REPLICAS], highest_terms[REPLICAS];
+    /* By peer: the last term in which it has led. `resigned` has the peers that stepped down within that
+     * term. */
+    uint64_t led_terms[REPLICAS];
+    unsigned resigned;
     /* The peers that were killed, and have not reported their highest term again. */
     unsigned restarting;
     /* By peer: the index of the last call of Snapshot under the order "all-snapshots", or 0. */

@@ -250,7 +250,15 @@ void ending_append_after_reply(struct trial *trial)
     move_strand(trial, old, 0, 1);
     move_put_and_kill_leader(trial, majority);
     unsigned witness = move_followers(trial, majority, 1), side = ONLY(old) | stale | witness;
+    uint64_t term = trial_highest_term(trial, witness);
+    int64_t appends = trial->traffic.senders[old].appends;
     campaign_introduce(trial, old, witness);
+    /* A leader that has stepped down, or that waits for an open call, has sent no append to reject. */
+    if (trial->traffic.senders[old].appends > appends) {
+        TRIAL_AWAIT(trial, !with_role(trial, ONLY(old), HIVE_RAFT_LEADER), SETTLE_MS / 4);
+        trial_expect_in_time(trial, trial_highest_term(trial, witness) == term,
+                             "there was an unplanned election");
+    }
     trial_wait(trial, SETTLE_MS);
     move_cut_off(trial, side);
     clients_require(trial, PUT, 0, side);

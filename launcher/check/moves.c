@@ -65,16 +65,44 @@ int move_settle(struct trial *trial, unsigned side)
     return trial->leader;
 }
 
+/* Returns true if the follower has accepted an append since `put` arrived there. If no message has shown that
+ * arrival, the time counts from the client's request. */
+static bool has_accepted(const struct trial *trial, int follower, uint64_t put)
+{
+    const struct trial_request *request = &trial->requests[put];
+    int64_t since_us = request->trace.arrived_us[request->to][follower];
+    if (!since_us)
+        since_us = trial->history.ops[put].invoked_us;
+    return trial->traffic.senders[follower].accepted_us[request->to] > since_us;
+}
+
+/* Waits until the one follower of a leader in the minority has accepted `put`. A leader may hold the put
+ * back, so a follower that neither gets the put nor times out need not reply. */
+static void await_partner(struct trial *trial, int leader, int follower, uint64_t put)
+{
+    TRIAL_AWAIT(trial, has_accepted(trial, follower, put), CHANCE_MS + trial->election_ms);
+    bool is_idle = !trial->requests[put].trace.arrived_us[leader][follower] &&
+                   !(trial->traffic.broadcasters & ONLY(follower));
+    trial_expect_in_time(trial, has_accepted(trial, follower, put) || is_idle,
+                         "the follower in the minority accepted no entry");
+}
+
 uint64_t move_strand(struct trial *trial, int leader, unsigned key, int count)
 {
     trial_step(trial, "r%d gets %d put%s", leader + 1, count, count == 1 ? "" : "s");
+    bool was_deposed =
+        trial->traffic.has_names && network_replica(trial->network, leader).role != HIVE_RAFT_LEADER;
     uint64_t first = clients_send(trial, PUT, key, leader, 0);
     for (int i = 1; i < count; i++)
         clients_send(trial, PUT, 0, leader, 0);
     /* A leader that waits for replies may hold the put back, but has no reason to refuse the put. */
     bool is_sent = clients_await_spread(trial, leader, first) && trial->traffic.has_values;
+    trial_expect_in_time(trial, is_sent || !was_deposed, "the leader was no longer in office at its put");
     trial_expect(trial, is_sent || !trial->requests[first].has_reply,
                  "the leader in the minority took no put");
+    unsigned partner = trial->links[leader] & trial->alive & ~ONLY(leader);
+    if (partner && !trial->missed)
+        await_partner(trial, leader, FIRST_OF(partner), first + (uint64_t)count - 1);
     return first;
 }
 

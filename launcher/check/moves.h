@@ -27,7 +27,8 @@ void move_deliver_late(struct trial *trial, unsigned senders, unsigned receivers
  * tested. */
 int move_settle(struct trial *trial, unsigned side);
 /* Sends `count` puts to a leader without a majority, which cannot commit them, and returns the number of the
- * first put. Only the first put writes `key`; the others write key 0. */
+ * first put. Only the first put writes `key`; the others write key 0. If the leader still reaches a
+ * follower, this waits until that follower has accepted the puts. */
 uint64_t move_strand(struct trial *trial, int leader, unsigned key, int count);
 /* Commits a put on `side`, and kills the leader as soon as it acknowledges the put. The followers then have
  * the put, but do not know that it is committed. */

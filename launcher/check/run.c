@@ -12,6 +12,8 @@
 #include "options/words.h"
 #include "run/recorder.h"
 
+#define MISTIMED_ATTEMPTS 12
+
 static pthread_mutex_t steps_lock = PTHREAD_MUTEX_INITIALIZER;
 
 static void on_step(void *context, const char *text)
@@ -94,6 +96,8 @@ static bool attempt(struct run *run)
         scenario_run(run->scenario, &trial);
         judge(run, &trial, aside);
         has_missed = verdict->kind == VERDICT_NOT_TESTED && !trial.is_miss_final && !verdict->was_stopped;
+        if (trial.is_mistimed)
+            run->attempts = MISTIMED_ATTEMPTS;
         run->settings.left_ms = trial.left_ms;
         trial_finish(&trial);
     }

@@ -69,8 +69,11 @@ void script_repaired_voter(struct trial *trial)
     move_settle(trial, majority);
     unsigned stale = move_followers(trial, majority, 2);
     int candidate = FIRST_OF(stale);
+    uint64_t next_term = trial_highest_term(trial, majority) + 1;
     clients_require_repair(trial, 1, move_cut_off(trial, stale));
     move_challenge(trial, candidate, (stale & ~ONLY(candidate)) | ONLY(old));
+    if (!trial->traffic.has_pre_votes) /* with them, the candidate never asks for real votes */
+        campaign_expect_votes(trial, candidate, stale & ~ONLY(candidate), next_term);
 }
 
 static void fail_calls(struct trial *trial, int replica)
@@ -116,6 +119,20 @@ void script_deposed_append(struct trial *trial)
     }
 }
 
+/* Returns true if a lab's peer reports that it no longer leads. The roles of other programs are guesses. */
+static bool has_stepped_down(const struct trial *trial, int leader)
+{
+    return trial->settings->is_lab && network_replica(trial->network, leader).role != HIVE_RAFT_LEADER;
+}
+
+/* Marks the scenario as not tested if a lab's leader has stepped down, and names the cause. */
+static void expect_in_office(struct trial *trial, int leader)
+{
+    trial_expect(trial, !(trial->contract.resigned & ONLY(leader)),
+                 "the leader stepped down while it had no majority");
+    trial_expect_in_time(trial, !has_stepped_down(trial, leader), "there was an unplanned election");
+}
+
 /* Cuts the links from the followers to the leader, sends it a put, and keeps a reply of each follower. */
 static void hold_replies(struct trial *trial, int leader, unsigned followers)
 {
@@ -123,8 +140,13 @@ static void hold_replies(struct trial *trial, int leader, unsigned followers)
     trial_set_links(trial, followers, followers);
     traffic_capture(trial, followers, CAPTURE_NO_ELECTION);
     clients_send(trial, PUT, 0, leader, 0); /* heartbeats may get no replies */
-    TRIAL_AWAIT(trial, traffic_has_captured(trial, followers, ONLY(leader)), trial_timer_ms(trial));
-    trial_expect(trial, traffic_has_captured(trial, followers, ONLY(leader)), "a follower did not reply");
+    TRIAL_AWAIT(trial,
+                traffic_has_captured(trial, followers, ONLY(leader)) || has_stepped_down(trial, leader),
+                trial_timer_ms(trial));
+    if (!traffic_has_captured(trial, followers, ONLY(leader))) {
+        expect_in_office(trial, leader);
+        trial_expect(trial, false, "a follower did not reply");
+    }
     traffic_keep(trial, followers);
 }
 
@@ -173,22 +195,74 @@ static bool leads_in_kept_term(const struct trial *trial, int old)
     return trial->leader == old;
 }
 
+/* Delivers the kept messages of the killed leader `old`, and returns true if all followers have replied
+ * before any election. Programs other than a lab may ignore such messages, so it also counts if none has
+ * replied. */
+static bool deliver_before_election(struct trial *trial, int old, const char *what)
+{
+    const struct traffic *traffic = &trial->traffic;
+    unsigned followers = trial->alive;
+    uint64_t term = trial_highest_term(trial, followers);
+    bool is_too_late = traffic->broadcasters & followers;
+    traffic_mark(trial);
+    traffic_capture(trial, followers, CAPTURE_NO_ELECTION);
+    move_deliver_late(trial, ONLY(old), followers, what);
+    TRIAL_AWAIT(trial, traffic_answered(trial, old) == followers || traffic->broadcasters & followers,
+                CHANCE_MS + trial->election_ms);
+    unsigned in_time = traffic_answered(trial, old) & ~traffic->broadcasters;
+    if (in_time || trial->settings->is_lab)
+        return in_time == followers && trial_highest_term(trial, followers) == term;
+    /* A follower that has timed out first sends its rejection after its vote requests. */
+    trial_wait(trial, trial_patience_ms(SETTLE_MS));
+    for (; followers; followers &= followers - 1)
+        is_too_late |= traffic->senders[FIRST_OF(followers)].captured[old].clue.kind == HIVE_MESSAGE_NO;
+    return !is_too_late;
+}
+
 /* Commits a put, kills the leader `old`, delivers its kept messages late, and reads all keys. `what` names
  * these messages. */
 static void deliver_after_put(struct trial *trial, int old, const char *what)
 {
     move_put_and_kill_leader(trial, ALL);
     trial_expect(trial, leads_in_kept_term(trial, old), "there was an unplanned election");
-    move_deliver_late(trial, ONLY(old), ALL, what);
+    /* A lab's handlers run in any order, so the first copy can overtake the put at a follower that lags. */
+    for (int copies = trial->settings->is_lab ? 2 : 1; copies > 0; copies--)
+        trial_expect_in_time(trial, deliver_before_election(trial, old, what),
+                             "a follower did not take the late message before the next election");
     clients_require(trial, PUT, 0, ALL);
     clients_require_all(trial, GET, ALL);
+}
+
+/* Returns true if the kept messages of the leader seem to be the same heartbeat for all followers. A follower
+ * that lags gets an older append instead, and an append with an open put is no heartbeat either. */
+static bool has_kept_heartbeats(const struct trial *trial, int leader)
+{
+    const struct captured *kept = trial->traffic.senders[leader].kept;
+    const struct captured *first = &kept[(leader + 1) % REPLICAS];
+    for (int to = 0; to < REPLICAS; to++) {
+        bool is_same =
+            kept[to].clue.next_index == first->clue.next_index && kept[to].newest_put == first->newest_put;
+        if (to != leader && (!is_same || kept[to].clue.is_election))
+            return false;
+    }
+    return !first->newest_put || clients_is_done(trial, first->newest_put);
+}
+
+/* Keeps a heartbeat of the leader for each follower, once all followers have caught up. Some leaders
+ * update a follower only with the next put, so their heartbeats may still differ after the wait. */
+static void keep_heartbeats(struct trial *trial, int leader)
+{
+    int64_t until_ms = trial->clock_ms + trial_patience_ms(trial_timer_ms(trial));
+    do
+        trial_expect(trial, clients_await_broadcast(trial, ONLY(leader), CAPTURE_LAST),
+                     "the leader sent no heartbeat");
+    while (!has_kept_heartbeats(trial, leader) && !trial->missed && trial->clock_ms < until_ms);
 }
 
 void script_late_message(struct trial *trial)
 {
     int old = move_settle(trial, ALL);
-    trial_expect(trial, clients_await_broadcast(trial, ONLY(old), CAPTURE_LAST),
-                 "the leader sent no heartbeat");
+    keep_heartbeats(trial, old);
     deliver_after_put(trial, old, "a heartbeat");
     old = move_settle(trial, ALL);
     traffic_capture(trial, ONLY(old), CAPTURE_NEWEST_PUT);
@@ -234,17 +308,25 @@ void script_late_replies(struct trial *trial)
     traffic_keep(trial, ONLY(follower));
     if (trial->settings->is_lab) /* a call returns once, so a copy of a reply would have no effect */
         hold_replies(trial, old, ONLY(follower));
+    trial_expect_in_time(trial, trial->traffic.senders[follower].kept[old].may_accept,
+                         "the follower's reply confirmed no entries");
     trial_kill(trial, ONLY(follower));
     move_settle(trial, majority);
     if (!move_elect(trial, old, majority))
         return;
     trial_expect(trial, trial->acknowledged - before < STRANDED_PUTS, "the log outgrew the old reply");
-    move_cut_off(trial, ONLY(old) | move_followers(trial, trial->links[old], 1));
+    unsigned partner = move_followers(trial, trial->links[old], 1);
+    move_cut_off(trial, ONLY(old) | partner);
     uint64_t put = move_strand(trial, old, 0, 1); /* alone, so that it gets a reply of its own */
+    expect_in_office(trial, old);
     move_strand(trial, old, 0, STRANDED_PUTS - 1);
     for (uint64_t number = put; number < put + STRANDED_PUTS; number++)
         trial->requests[number].rule = &rule_of_old_replies;
+    expect_in_office(trial, old);
+    traffic_mark(trial);
     move_deliver_late(trial, ONLY(follower), ONLY(old), "a reply");
+    campaign_await_replies(trial, ONLY(old), FIRST_OF(partner), CHANCE_MS + trial->election_ms);
+    trial_expect_in_time(trial, !(trial->traffic.broadcasters & partner), "there was an unplanned election");
     clients_await_answer(trial, put);
 }
 

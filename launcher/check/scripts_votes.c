@@ -10,13 +10,16 @@ static uint64_t term_of(const struct trial *trial, int replica)
     return network_replica(trial->network, replica).term;
 }
 
-/* Marks the scenario as not tested if two replicas seemed to lead in one term. Roles are guessed, so this
- * does not fail the program, but it is reason enough for another attempt. */
+/* Marks the scenario as not tested if two replicas seemed to lead in one term, or to get the same vote. These
+ * are guesses, so this does not fail the program, but it is reason enough for another attempt. */
 static void expect_single_leaders(struct trial *trial)
 {
     int leaders[2];
     trial_expect(trial, !trial->traffic.has_names || !network_two_leaders(trial->network, leaders),
                  "two replicas seemed to lead in one term");
+    /* A granted pre-vote can look like a vote, and binds nobody. */
+    trial_expect_in_time(trial, !trial->traffic.has_double_vote || trial->traffic.has_pre_votes,
+                         "a replica seemed to vote twice in one term, but no second leader was seen");
 }
 
 /* Isolates every replica until each has requested votes, and then heals the network. As in the lab's own
@@ -80,12 +83,14 @@ void script_duplicate_votes(struct trial *trial)
     campaign_keep_requests(trial, ONLY(candidate), move_followers(trial, ~ONLY(candidate), MAJORITY));
     unsigned majority = move_cut_off(trial, pair);
     int64_t appends = trial->traffic.senders[candidate].appends;
+    uint64_t term = term_of(trial, candidate);
     move_duplicate(trial, pair);
     move_deliver_late(trial, ONLY(candidate), pair, "a vote request");
     clients_require_all(trial, PUT, majority);
     clients_await_broadcast(trial, ONLY(candidate), CAPTURE_LAST); /* a heartbeat, or its next election */
     trial_wait(trial, SETTLE_MS);
     trial_expect(trial, trial->traffic.senders[voter].copies > 0, "the voter did not reply");
+    campaign_expect_votes(trial, candidate, ONLY(voter), term);
     move_duplicate(trial, 0);
     /* The appends also show a leader that has stepped down again. */
     bool has_led = network_replica(trial->network, candidate).role == HIVE_RAFT_LEADER ||
@@ -161,11 +166,15 @@ void script_two_candidates(struct trial *trial)
     is_same_term &= term_of(trial, one) == term && term_of(trial, other) == term;
     trial_expect(trial, is_same_term, "the candidates were in different terms");
     traffic_mark(trial);
-    TRIAL_AWAIT(trial, senders[one].broadcasts > broadcasts, SETTLE_MS);
+    TRIAL_AWAIT(trial, senders[one].broadcasts > broadcasts, CHANCE_MS);
+    campaign_expect_votes(trial, one, voters, term);
+    campaign_expect_votes(trial, other, ONLY(old), term);
     campaign_await_replies(trial, voters, one, SETTLE_MS / 4); /* threads may reorder what arrives at once */
     traffic_mark(trial);
     move_deliver_late(trial, ONLY(other), voters, "a vote request");
     campaign_await_replies(trial, voters, other, SETTLE_MS / 4); /* before a put makes the logs longer */
+    trial_expect_in_time(trial, trial_highest_term(trial, voters) <= term || !term,
+                         "another election began before the voters answered");
     ask_winner(trial, one, other, ONLY(FIRST_OF(voters)));
     write_and_read_at_rivals(trial, pair);
 }
@@ -202,6 +211,8 @@ void script_own_vote(struct trial *trial)
     trial_expect(trial, is_same_term, "the candidates were in different terms");
     trial_expect(trial, !(traffic_candidates(&trial->traffic, term) & voters),
                  "a voter began an election of its own");
+    campaign_expect_votes(trial, one, asked & voters, term);
+    campaign_expect_votes(trial, other, voters & ~asked, term);
     write_and_read_at_rivals(trial, pair);
 }
 

@@ -31,6 +31,21 @@ static bool is_reply(const struct clue *clue)
     return clue->kind == HIVE_MESSAGE_YES || clue->kind == HIVE_MESSAGE_NO;
 }
 
+/* Returns true if the message may accept an append. An unused field can make any reply look like a rejection,
+ * so only the signs of an election speak against a message. */
+static bool may_accept(const struct traffic *traffic, const struct transit *transit)
+{
+    const struct clue *clue = &transit->clue;
+    if (clue->is_election)
+        return false;
+    if (clue->kind == HIVE_MESSAGE_YES)
+        return true;
+    if (traffic->has_terms && clue->term > traffic->senders[transit->to].highest_term)
+        return false;
+    bool has_begun_broadcast = traffic->senders[transit->from].addressed & ~ONLY(transit->to);
+    return !has_begun_broadcast && !(traffic->broadcasters & ONLY(transit->from));
+}
+
 /* ---- copies ---- */
 
 static void on_repeated_value(void *context, uint64_t number)
@@ -121,6 +136,7 @@ static void copy(struct trial *trial, const struct transit *transit, bool is_los
         captured->clue = transit->clue;
         captured->newest_put = newest_put;
         captured->is_lost = is_lost;
+        captured->may_accept = may_accept(&trial->traffic, transit);
         captured->is_of_leader = transit->from == trial->leader;
         captured->order = trial->history.order;
     }
@@ -240,6 +256,35 @@ unsigned traffic_candidates(const struct traffic *traffic, uint64_t term)
     return candidates;
 }
 
+unsigned traffic_voters(const struct traffic *traffic, int candidate, uint64_t term)
+{
+    unsigned voters = 0;
+    for (int replica = 0; replica < REPLICAS && term; replica++)
+        if (traffic->senders[replica].granted_terms[candidate] == term)
+            voters |= ONLY(replica);
+    return voters;
+}
+
+/* Records the reply to a vote request. A reply's term may be outdated, so a granted vote counts only if its
+ * receiver was a candidate in that term. */
+static void record_vote(struct trial *trial, const struct transit *reply)
+{
+    struct traffic *traffic = &trial->traffic;
+    struct sender *voter = &traffic->senders[reply->from];
+    uint64_t term =
+        trial->settings->is_lab ? network_replica(trial->network, reply->from).term : reply->clue.term;
+    unsigned candidates = traffic_candidates(traffic, term);
+    traffic->has_votes |= reply->clue.is_granted;
+    if (traffic->has_votes && reply->clue.kind == HIVE_MESSAGE_NO)
+        voter->refused_terms[reply->to] = term;
+    if (!reply->clue.is_granted || !(candidates & ONLY(reply->to)))
+        return;
+    traffic->has_double_vote |= candidates & ONLY(reply->from);
+    for (int rival = 0; rival < REPLICAS; rival++)
+        traffic->has_double_vote |= rival != reply->to && voter->granted_terms[rival] == term;
+    voter->granted_terms[reply->to] = term;
+}
+
 static void count_sent(struct traffic *traffic, const struct transit *transit)
 {
     struct sender *sender = &traffic->senders[transit->from];
@@ -328,6 +373,10 @@ void traffic_on_sent(void *context, const struct transit *transit, bool is_lost)
         return; /* neither protocol requires that a repeated request is recognized */
     is_lost |= !(trial->alive & ONLY(transit->to));
     count_sent(traffic, transit);
+    if (transit->clue.is_election && is_reply(&transit->clue))
+        record_vote(trial, transit);
+    if (may_accept(traffic, transit))
+        traffic->senders[transit->from].accepted_us[transit->to] = trial_now_us(trial);
     struct sighting sighting = {trial, transit, .is_lost = is_lost};
     values_find(trial->value_base, transit->data, transit->bytes, on_value, &sighting);
     copy(trial, transit, is_lost, sighting.newest_put);

@@ -42,6 +42,8 @@ struct captured {
     uint64_t newest_put;
     /* The sender was the presumed leader. */
     bool is_of_leader;
+    /* The message may accept an append. */
+    bool may_accept;
     /* The message has not arrived yet, so delivering it duplicates nothing. */
     bool is_lost;
 };
@@ -64,6 +66,10 @@ struct sender {
     unsigned addressed;
     /* The replicas to which this one has sent anything since traffic_mark. */
     unsigned answered;
+    /* By receiver: when this replica last sent a message that may accept an append, or 0. */
+    int64_t accepted_us[REPLICAS];
+    /* By candidate: the last terms in which this replica was seen to grant and to refuse it a vote, or 0. */
+    uint64_t granted_terms[REPLICAS], refused_terms[REPLICAS];
     /* The term of each vote request of the replica, as an array of uint64_t. */
     struct hive_buffer candidate_terms;
     /* The highest term in a message of the replica, or 0. */
@@ -118,8 +124,11 @@ struct traffic {
     struct repair repair;
     /* The highest index at which an append began, or 0 if the messages do not show prevLogIndex. */
     uint64_t last_index;
-    /* What the messages of this program reveal: appends, their terms, pre-votes, and the values of puts. */
-    bool has_names, has_terms, has_pre_votes, has_values;
+    /* What the messages of this program reveal: appends, their terms, granted votes, pre-votes, and the
+     * values of puts. */
+    bool has_names, has_terms, has_votes, has_pre_votes, has_values;
+    /* A replica was seen to vote for two candidates in one term, one of which may be itself. */
+    bool has_double_vote;
     /* The replicas that have broadcast since the last acknowledged put. */
     unsigned broadcasters;
     /* The replicas whose messages arrive several times. */
@@ -149,6 +158,9 @@ bool traffic_may_have_repeated(const struct trace *trace);
 /* Returns the set of replicas that have ever requested votes in `term`, and so have voted for themselves in
  * that term. The set is empty for the unknown term 0. */
 unsigned traffic_candidates(const struct traffic *traffic, uint64_t term);
+/* Returns the set of replicas whose last vote for `candidate` was granted in `term`. The set is empty for the
+ * unknown term 0. */
+unsigned traffic_voters(const struct traffic *traffic, int candidate, uint64_t term);
 
 /* Forgets to whom the replicas have sent so far, so that traffic_answered reports only later messages. */
 void traffic_mark(struct trial *trial);

@@ -129,6 +129,12 @@ bool trial_expect(struct trial *trial, bool is_seen, const char *otherwise)
     return is_seen;
 }
 
+bool trial_expect_in_time(struct trial *trial, bool is_seen, const char *otherwise)
+{
+    trial->is_mistimed |= !is_seen && !trial->missed;
+    return trial_expect(trial, is_seen, otherwise);
+}
+
 void trial_take_leader(struct trial *trial, int leader)
 {
     if (leader != trial->leader || !trial->is_leader_known)

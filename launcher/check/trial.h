@@ -161,6 +161,8 @@ struct trial {
      * not help. */
     const char *missed;
     bool is_miss_final;
+    /* The reason in `missed` is one of timing, so further attempts are likely to help. */
+    bool is_mistimed;
     /* The program does not have what the scenario tests, which `missed` names. */
     bool is_inapplicable;
 };
@@ -198,6 +200,9 @@ void trial_draw(struct trial *trial, enum step_kind kind, unsigned replicas, uns
  * with the evidence that their situation arose. The first reason is kept, and not copied. Returns
  * `is_seen`. */
 bool trial_expect(struct trial *trial, bool is_seen, const char *otherwise);
+/* Does the same as trial_expect, for evidence that any program gives unless a replica runs late. The scenario
+ * gets more attempts after such a miss. */
+bool trial_expect_in_time(struct trial *trial, bool is_seen, const char *otherwise);
 /* Records that the replica `leader` was seen to lead, and that the replicas that it reaches follow it. */
 void trial_take_leader(struct trial *trial, int leader);
 

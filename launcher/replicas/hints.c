@@ -78,6 +78,7 @@ static struct clue read_clue(const struct packet *packet, int from)
     clue.is_request =
         matches(clue.type, PATTERNS("get", "put", "read", "write", "cas", "*forward*", "*proxy*"));
     clue.kind = kind_of(packet, &clue, from);
+    clue.is_granted = cJSON_IsTrue(find_field(packet, PATTERNS("*granted")));
     const cJSON *term =
         find_field(packet, PATTERNS("term", "term*num*", "cur*term", "leaderterm", "candidateterm"));
     bool is_pre_vote =

@@ -18,6 +18,8 @@ struct clue {
      * prev_index=5". */
     char numbers[CLUE_NUMBERS_BYTES];
     bool is_election, is_request;
+    /* A field shows that a vote is granted. HIVE_MESSAGE_YES only means that no refusal was recognized. */
+    bool is_granted;
     /* The term of the sender, or 0 if it is unknown. */
     uint64_t term;
     /* One more than the message's prevLogIndex, or 0 if that is unknown. */

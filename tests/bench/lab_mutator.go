@@ -18,7 +18,7 @@ import (
 
 var (
 	// Locks are left to the race detector, and the other names serve only the switches.
-	ignored = regexp.MustCompile(`^(rf\.lock\.|rf\.deposed|rf\.heard|rf\.PreVote|rf\.canvass|rf\.isCalling|rf\.hasAccepted|rf\.replies)`)
+	ignored = regexp.MustCompile(`^(rf\.lock\.|rf\.deposed|rf\.heard|rf\.PreVote|rf\.canvass|rf\.isCalling|rf\.hasAccepted|rf\.replies|rf\.answered|rf\.hasQuorum)`)
 	// These values have no order, so a test for equality has no neighbour.
 	unordered = regexp.MustCompile(`\b(role|VotedFor|me|nil)\b`)
 

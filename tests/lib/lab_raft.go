@@ -19,6 +19,7 @@ const (
 	heartbeat       = 100 * time.Millisecond
 	electionTimeout = 600 * time.Millisecond // up to 1.5 times as much
 	longRest        = 25 * time.Second       // of a deposed leader; no call of the adapter waits so long
+	quorumTimeout   = 300 * time.Millisecond // in the style "check-quorum"
 	nobody          = -1
 )
 
@@ -66,7 +67,8 @@ type Raft struct {
 	deposed         time.Time // when it first lost its office with entries that were not committed
 	commit, applied int
 	next, match     []int
-	replies         []int // the last index of each accepted append
+	replies         []int       // the last index of each accepted append
+	answered        []time.Time // when each follower last answered a call
 	isCalling       []bool
 	hasAccepted     []bool // the follower has accepted the last call that it answered
 }
@@ -262,6 +264,7 @@ func (rf *Raft) lead() {
 	}
 	for peer := range rf.peers {
 		rf.next[peer], rf.hasAccepted[peer] = rf.last()+1, false
+		rf.answered[peer] = time.Now()
 		if !has["keep-match"] {
 			rf.match[peer] = 0
 		}
@@ -399,6 +402,9 @@ func (rf *Raft) replicate(peer, term int) {
 		rf.lock.Unlock()
 		hasReply := rf.peers[peer].Call(method, &args, &reply)
 		rf.lock.Lock()
+		if has["check-quorum"] && hasReply {
+			rf.answered[peer] = time.Now()
+		}
 		isCurrent := rf.role == leader && (rf.Term == args.Term || has["old-replies"])
 		switch {
 		case !hasReply:
@@ -497,6 +503,17 @@ func (rf *Raft) nextMessage() APPLYMSG {
 	return APPLYMSG{CommandValid: true, Command: rf.Log[rf.applied-rf.Base].Command, CommandIndex: rf.applied}
 }
 
+// hasQuorum returns true if a majority has answered the leader of late.
+func (rf *Raft) hasQuorum() bool {
+	count := 0
+	for peer, answered := range rf.answered {
+		if peer == rf.me || time.Since(answered) < quorumTimeout {
+			count++
+		}
+	}
+	return count > len(rf.peers)/2
+}
+
 // tick acts on the timers, and returns how long nothing is due.
 func (rf *Raft) tick() time.Duration {
 	rf.lock.Lock()
@@ -504,7 +521,10 @@ func (rf *Raft) tick() time.Duration {
 	if has["long-rest"] && time.Since(rf.deposed) < longRest {
 		return heartbeat
 	}
-	if rf.role == leader {
+	if rf.role == leader && has["check-quorum"] && !rf.hasQuorum() { // This is a style.
+		rf.role = follower
+		rf.resetTimer()
+	} else if rf.role == leader {
 		rf.broadcast()
 	} else if has["pre-vote"] && time.Now().After(rf.deadline) {
 		rf.canvass()
@@ -533,6 +553,7 @@ func Make(peers []*labrpc.ClientEnd, me int, persister *PERSISTER, applyCh chan 
 	count := len(peers)
 	rf := &Raft{me: me, peers: peers, persister: persister, next: make([]int, count), match: make([]int, count)}
 	rf.isCalling, rf.hasAccepted = make([]bool, count), make([]bool, count)
+	rf.answered = make([]time.Time, count)
 	rf.changed = sync.NewCond(&rf.lock)
 	rf.load()
 	rf.resetTimer()

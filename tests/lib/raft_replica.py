@@ -10,6 +10,7 @@ import binascii
 import json
 import os
 import random
+import signal
 import sys
 import time
 
@@ -84,6 +85,9 @@ STYLES = {
     "sessions": "a put is applied only if its serial number is the highest of its client so far",
     "pre-vote": "an election begins only if a majority without a leader would vote",
     "overtake": "just before it reads the first request of a candidate with an outdated log, a voter times out past that term",
+    "miss-copy": "a follower times out just before it reads an append that ends before its own log",
+    "miss-batch": "a follower times out just before it reads its first append with more than ten entries",
+    "miss-vote": "a candidate that was once paused sleeps for 1.2 s before it reads its first vote, and times out",
     "beat-first": "a leader sends a heartbeat just before it answers its first vote request",
     "re-elect": "a leader begins another election after each put",
     "fast": "all timers are four times as fast",
@@ -106,7 +110,9 @@ class Raft:
         self.waiting = {}  # index: the term and the request
         self.journal = self.load() if keeps_state else None
         self.votes, self.ticks_left, self.has_heard = [], 0, False
-        self.has_overtaken = False
+        self.has_overtaken = self.was_paused = False
+        if "miss-vote" in styles:
+            signal.signal(signal.SIGCONT, lambda *_: setattr(self, "was_paused", True))
         self.known_commit = 0  # in the style "slow-apply", self.commit follows it
         self.prev_index = "at" if "terse" in styles else "prev_index"
         if "apply-at-start" in bugs:
@@ -388,7 +394,20 @@ class Raft:
             while self.term <= request["term"]:
                 self.stand()
 
+    def miss(self, message):
+        """Times out if one of the styles "miss-..." applies to the message."""
+        if message["type"] == "vote_reply" and self.was_paused:
+            self.was_paused = False
+            time.sleep(1.2)
+            self.stand()
+        elif message["type"] == "append" and message["term"] == self.term:
+            count = len(message["entries"])
+            if ("miss-copy" in self.styles and message[self.prev_index] + count < self.last) or ("miss-batch" in self.styles and count > 10):
+                self.styles.discard("miss-batch")
+                self.stand()
+
     def take(self, message):
+        self.miss(message)
         if "overtake" in self.styles and message["type"] == "request_vote":
             self.overtake(message)
         if message.get("term", 0) > self.term:

@@ -133,6 +133,16 @@ def test_a_refusal_by_a_voter_that_was_a_candidate_twice_is_no_pass(state, scena
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("bug, style", [("always-truncate", "miss-copy"), ("old-replies", "miss-batch"), ("forget-vote", "miss-vote")])
+def test_a_bug_does_not_pass_because_a_replica_times_out_before_the_decisive_message(state, tmp_path, bug, style):
+    """Each replica has the style only at its first start, so a further attempt can find the bug."""
+    script = tmp_path / "late.sh"
+    script.write_text(f'mkdir "{tmp_path}/started-$2" && exec {replica(bug, style)} "$@"; exec {replica(bug)} "$@"')
+    found = check(state, f"sh {script}", FINDINGS[bug].scenario, "--keeps-state", "--timeout=1m")
+    assert found["result"] != "passed" and found["acknowledged"], found
+
+
+@pytest.mark.slow
 def test_a_heartbeat_does_not_hide_the_second_vote_of_a_winner(state):
     program = replica("win-frees-vote", "encode,beat-first")
     runs = side_by_side(lambda _: check(state, program, "two-candidates"), range(5))

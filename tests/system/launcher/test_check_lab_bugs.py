@@ -225,7 +225,8 @@ def test_skipped_scenarios_test_no_rule(state, package):
 @pytest.mark.parametrize("name, switches, reason", [
     ("late-replies", "long-rest,old-replies", "a call failed before its late reply arrived"),
     ("deposed-append", "leader-ignores-votes", "the old leader did not step down"),
-], ids=["no-open-call", "not-deposed"])
+    ("late-replies", "check-quorum,one-call", "the leader stepped down while it had no majority"),
+], ids=["no-open-call", "not-deposed", "stepped-down"])
 def test_a_scenario_has_not_passed_if_its_situation_did_not_arise(state, package, name, switches, reason):
     state.environment["LAB_FAULT"] = switches
     for _ in rounds():
