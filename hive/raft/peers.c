@@ -237,11 +237,18 @@ uint64_t raft_progress_checked(struct raft_progress *progress, int64_t now_ms)
     return progress->sent;
 }
 
+bool raft_progress_is_forgotten(const struct raft_progress *progress, uint64_t context)
+{
+    return context > 0 && context <= progress->forgotten;
+}
+
 void raft_progress_answered(struct raft_progress *progress, uint64_t context, int64_t now_ms)
 {
     progress->last_ack_ms = now_ms;
     progress->acknowledged = true;
-    progress->silent = false;
+    /* A window of which some messages fail and some are answered must not be sent again for each reply. */
+    if (!raft_progress_is_forgotten(progress, context))
+        progress->silent = false;
     /* A reply also stands for the messages before its request, whose replies may be lost. */
     if (context > progress->answered && context <= progress->sent)
         progress->answered = context;

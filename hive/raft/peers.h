@@ -59,6 +59,9 @@ uint64_t raft_progress_sent(struct raft_progress *progress, size_t count, int64_
  * itself is not in flight: on a slow link, checks would become overdue themselves, and fill the window. */
 uint64_t raft_progress_checked(struct raft_progress *progress, int64_t now_ms);
 
+/* True if the leader has started over since it sent the request with this context. False for a heartbeat. */
+bool raft_progress_is_forgotten(const struct raft_progress *progress, uint64_t context);
+
 /* A reply of the current term arrived; `context` is that of the request. */
 void raft_progress_answered(struct raft_progress *progress, uint64_t context, int64_t now_ms);
 

@@ -243,7 +243,7 @@ static void on_refusal(struct raft *raft, const struct raft_message *message)
         return;
     /* Only the first refusal of a window counts: starting over for each of them would send the whole window
      * again each time. */
-    if (message->context > 0 && message->context <= peer->progress.forgotten)
+    if (raft_progress_is_forgotten(&peer->progress, message->context))
         return;
     /* §5.3 of the paper: skip a whole conflicting term at a time. If the own log has entries of that term,
      * the follower may match up to the last of them. */

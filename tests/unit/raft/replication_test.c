@@ -470,6 +470,21 @@ TEST(entries_that_have_failed_are_repeated_without_later_ones)
     }
 }
 
+TEST(a_window_that_fails_in_part_is_sent_again_once)
+{
+    NETWORK(.nodes = 3, .batch_entries = 1);
+    lead_with_follower();
+    propose_many(10, 1);
+    uint64_t first = take(RAFT_APPEND_ENTRIES, 2).context;
+    drop_all();
+    for (uint64_t i = 0; i < 4; i++) {
+        unreachable(1, 2);
+        acknowledge(first + i, 3 + i);
+    }
+    acknowledge(0, 6); /* the reply to a heartbeat */
+    assert_int_equal(appends().entries, 6);
+}
+
 /* Its refusals would otherwise cause an endless exchange: each one the next message, at once. */
 TEST(a_follower_that_lost_acknowledged_entries_gets_only_heartbeats)
 {
