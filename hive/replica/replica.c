@@ -117,12 +117,19 @@ static void messages_release(struct replica *replica)
     replica->unsent_count = kept;
 }
 
+/* True if the message is dropped after rpc_timeout_ms. The reply to a snapshot waits for the disk, because
+ * the leader would otherwise send the whole snapshot again, with the same result. */
+static bool can_expire(const struct unsent_message *unsent)
+{
+    return unsent->is_reply && unsent->message->type != RAFT_INSTALL_SNAPSHOT_REPLY;
+}
+
 static void messages_expire(struct replica *replica)
 {
     size_t kept = 0;
     for (size_t i = 0; i < replica->unsent_count; i++) {
         struct unsent_message *unsent = &replica->unsent[i];
-        if (!unsent->is_reply || replica->now_ms < unsent->expires_ms) {
+        if (!can_expire(unsent) || replica->now_ms < unsent->expires_ms) {
             replica->unsent[kept++] = *unsent;
             continue;
         }
@@ -135,7 +142,7 @@ static void messages_expire(struct replica *replica)
 static int64_t messages_deadline_ms(const struct replica *replica)
 {
     for (size_t i = 0; i < replica->unsent_count; i++)
-        if (replica->unsent[i].is_reply)
+        if (can_expire(&replica->unsent[i]))
             return replica->unsent[i].expires_ms; /* the oldest one comes first */
     return INT64_MAX;
 }

@@ -67,7 +67,7 @@ struct replica_config {
     void *context;
     /* After this time, proposals and changes are answered UNKNOWN, and reads UNCONFIRMED. */
     int64_t request_timeout_ms;
-    /* Replies to peers that wait longer than this for the disk are dropped. */
+    /* Replies to peers that wait longer than this for the disk are dropped, except those to snapshots. */
     int64_t rpc_timeout_ms;
     /* A snapshot is taken after this many entries, bytes of commands or milliseconds (0: no such limit), but
      * not before the log has reached a quarter of the size of the last snapshot: a few small changes must not

@@ -720,6 +720,20 @@ TEST(an_old_snapshot_is_answered_and_changes_nothing)
     test_destroy(&test);
 }
 
+TEST(the_reply_to_a_snapshot_waits_for_a_slow_disk)
+{
+    struct test_replica test = {.is_disk_slow = true};
+    test_start(&test);
+    struct raft_snapshot snapshot = snapshot_at(100, 4);
+    install(&test, 2, 5, &snapshot, other_machine(100));
+    test_advance(&test, 10 * test_config(&test).rpc_timeout_ms);
+    assert_int_equal(test.replies, 0);
+    replica_durable(test.replica, test.now_ms, test.write);
+    assert_int_equal(test.replies, 1);
+    assert_int_equal(test.reply.install_snapshot_reply.match_index, 100);
+    test_destroy(&test);
+}
+
 TEST(an_installed_snapshot_answers_the_proposals_that_it_covers)
 {
     struct test_replica test = {0};
