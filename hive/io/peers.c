@@ -33,9 +33,7 @@
 /* A refusal is logged if there was none for this time. */
 #define REFUSAL_PAUSE_MS 60000
 
-/* Timeout for the reply to the last piece of a snapshot, which is answered after the peer has loaded the
- * snapshot, at this speed or faster. */
-#define LAST_TIMEOUT_MS   30000
+/* The last piece is answered after the peer has loaded the snapshot, at this speed or faster. */
 #define LOAD_BYTES_PER_MS 10000
 /* Delay after a failed transfer that made no progress, for example because the peer's disk is full. */
 #define FIRST_PAUSE_MS 200
@@ -147,7 +145,7 @@ static struct peer *find_peer(const struct peers *peers, raft_id id)
 /* How long the receiver of this snapshot may take to load it. */
 static int64_t load_ms_of(const struct snapshot_piece *piece)
 {
-    return LAST_TIMEOUT_MS + (int64_t)(piece->file_bytes / LOAD_BYTES_PER_MS);
+    return PEERS_LAST_TIMEOUT_MS + (int64_t)(piece->file_bytes / LOAD_BYTES_PER_MS);
 }
 
 /* Raft compares logs by index and term, which the entries of two clusters have in common, too. This is

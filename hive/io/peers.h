@@ -19,8 +19,10 @@
 #include "io/snapshots.h"
 #include "raft/raft.h"
 
-/* Timeout for the reply to a piece of a snapshot, except the first and the last one. */
+/* Timeouts for the reply to a piece of a snapshot. The longer one is for a piece that may be the last, as the
+ * first one of a continued transfer may be. */
 #define PEERS_PIECE_TIMEOUT_MS 10000
+#define PEERS_LAST_TIMEOUT_MS  30000
 
 struct faults;
 struct peers;

@@ -22,6 +22,7 @@
 #define CATCH_UP_TRIPS    12 /* after the load; a follower with a longer backlog is exempt from rule 3 */
 #define ELECTION_TIMEOUTS 30 /* for a healthy majority to elect a leader */
 #define REST_TIMEOUTS     8  /* the time in which messages are counted */
+#define MAX_RESTS         20 /* attempts to see the cluster at rest */
 #define MAX_LEADERS       8  /* one after the other, under the same faults */
 
 /* A write or a packet that a fault of the schedule has delayed can take this long after the fault. */
@@ -163,12 +164,12 @@ static void count_goal(const struct node *leader, const struct node *node, const
     counts[COVER_SLOW_SNAPSHOTS] += goal->needs_snapshot;
 }
 
-/* True if the follower needs a snapshot, and a piece can take longer than its sender waits for the reply.
+/* True if the follower needs a snapshot, and its faults have delayed a reply beyond the longest timeout.
  * The reference states this limit. */
 static bool is_too_slow_for_snapshot(const struct office *office, const struct node *node)
 {
-    return office->goals[node->number].needs_snapshot &&
-           round_trip_us(office->leader, node) > PEERS_PIECE_TIMEOUT_MS * MS;
+    return office->goals[node->number].needs_snapshot && node->has_missed_longest_timeout &&
+           round_trip_us(office->leader, node) > PEERS_LAST_TIMEOUT_MS * MS;
 }
 
 /* Fails if the follower's batch is overdue, and sets the next goal once the batch is acknowledged. */
@@ -189,11 +190,11 @@ static void check_follower(struct office *office, const struct node *node)
     }
     goal->needs_snapshot |= leader->peers->streams[node->number] != NULL;
     int64_t trips = BATCH_TRIPS + goal->search_trips;
-    if (goal->needs_snapshot)
-        trips += BATCH_TRIPS + (int64_t)(node->snapshot_bytes / world->config.chunk_bytes);
+    if (goal->needs_snapshot) /* a piece that times out costs another round trip, to continue the transfer */
+        trips += BATCH_TRIPS + 2 * (int64_t)(node->snapshot_bytes / world->config.chunk_bytes);
     int64_t start_us = counted_from_us(world, goal->since_us);
     if (goal->needs_snapshot) /* an earlier fault may have dropped a piece */
-        start_us += PEERS_PIECE_TIMEOUT_MS * MS;
+        start_us += PEERS_LAST_TIMEOUT_MS * MS;
     bool is_overdue = world->now_us > start_us + trips * round_trip_us(leader, node);
     if (is_overdue && !is_too_slow_for_snapshot(office, node))
         world_fail(world,
@@ -328,8 +329,9 @@ static void check_requests(const struct office *office, const struct node *node,
     }
 }
 
-/* Lets the followers catch up, and then checks the cluster at rest. Returns false as `observe` does. */
-static bool rest(struct office *office)
+/* Lets the followers catch up, and then checks the cluster at rest. Returns false as `observe` does. Sets
+ * `was_at_rest`, unless the log has grown meanwhile, as it does if a lease ends or a queen joins. */
+static bool try_rest(struct office *office, bool *was_at_rest)
 {
     struct world *world = office->world;
     if (!catch_up(office))
@@ -346,11 +348,26 @@ static bool rest(struct office *office)
     memset(world->requests, 0, sizeof world->requests);
     if (!observe(office, REST_TIMEOUTS * world->config.raft.election_timeout_min_ms * MS))
         return false;
-    if (raft_last_index(raft_of(office->leader)) != last)
-        return true; /* this was no rest: a lease has ended, or a queen has joined */
+    *was_at_rest = raft_last_index(raft_of(office->leader)) == last;
+    if (!*was_at_rest)
+        return true;
     for (unsigned i = 1; i <= SIM_NODES; i++)
         check_requests(office, &world->nodes[i], is_complete, node_now_ms(office->leader) - since_ms);
     check_applied(office, is_complete);
+    return true;
+}
+
+/* Repeats try_rest until the cluster was at rest. Returns false as `observe` does. */
+static bool rest(struct office *office)
+{
+    bool was_at_rest = false;
+    for (unsigned tries = 0; !was_at_rest; tries++) {
+        if (tries == MAX_RESTS)
+            world_fail(office->world, "progress: the log of %s grows without clients",
+                       office->leader->address);
+        if (!try_rest(office, &was_at_rest))
+            return false;
+    }
     return true;
 }
 
@@ -386,8 +403,13 @@ static bool exercise(struct node *leader, struct sim_random *random)
         is_in_office = observe(&office, timeout_us(world));
     if (!is_in_office || !rest(&office))
         return false;
+    raft_index last = raft_last_index(raft_of(leader));
     write_once(leader);
-    return rest(&office);
+    if (!rest(&office))
+        return false;
+    if (raft_last_index(raft_of(leader)) == last && members_have_majority_without(world, world->faulty_nodes))
+        world_fail(world, "progress: %s stays in office, but refuses a write", leader->address);
+    return true;
 }
 
 /* Returns the leader, or NULL if none is elected in the time that a healthy majority may take. */

@@ -20,6 +20,8 @@ struct stream {
     uint64_t offset;
     /* Number of pieces so far. */
     uint64_t pieces;
+    /* When the last piece was sent, and how long a real queen waits for its reply. */
+    int64_t sent_us, timeout_ms;
 };
 
 /* A piece in transit. Its data follow. */
@@ -71,12 +73,32 @@ static void add_event(struct world *world, int64_t after_us, unsigned node, sim_
     sim_events_add(&world->events, &event);
 }
 
+static sim_run give_up;
+
+static void await_answer(struct world *world, const struct stream *stream)
+{
+    struct sim_event late = {
+        .at_us = world->now_us + ANSWER_US,
+        .run = give_up,
+        .number = stream->number,
+        .argument = (void *)(uintptr_t)stream->pieces,
+    };
+    sim_events_add(&world->events, &late);
+}
+
 static void give_up(struct world *world, unsigned number, uint64_t stream_number, void *pieces)
 {
     (void)number;
     struct stream *stream = find(world, stream_number);
-    if (stream && stream->pieces == (uint64_t)(uintptr_t)pieces)
-        stream_end(stream, true);
+    if (!stream || stream->pieces != (uint64_t)(uintptr_t)pieces)
+        return;
+    int64_t waited_ms = (world->now_us - stream->sent_us) / MS;
+    if (world->faulty_nodes && waited_ms < stream->timeout_ms) {
+        await_answer(world, stream);
+        return;
+    }
+    world->nodes[stream->to].has_missed_longest_timeout |= waited_ms >= PEERS_LAST_TIMEOUT_MS;
+    stream_end(stream, true);
 }
 
 /* ---- the sender ---- */
@@ -126,13 +148,10 @@ static void on_read(const struct snapshot_part *part, void *number)
                   stream->number, piece);
     else
         free(piece);
-    struct sim_event late = {
-        .at_us = world->now_us + (world->faulty_nodes ? PEERS_PIECE_TIMEOUT_MS * MS : ANSWER_US),
-        .run = give_up,
-        .number = stream->number,
-        .argument = (void *)(uintptr_t)stream->pieces,
-    };
-    sim_events_add(&world->events, &late);
+    bool may_be_last = part->bytes == 0 || stream->offset + part->bytes >= part->file_bytes;
+    stream->timeout_ms = may_be_last ? PEERS_LAST_TIMEOUT_MS : PEERS_PIECE_TIMEOUT_MS;
+    stream->sent_us = world->now_us;
+    await_answer(world, stream);
 }
 
 static void on_answer(struct world *world, unsigned number, uint64_t stream_number, void *argument)

@@ -109,6 +109,8 @@ struct node {
     int64_t lasting_disk_us;
     /* The size of the last snapshot that a leader has begun to send to it. */
     uint64_t snapshot_bytes;
+    /* A leader has waited PEERS_LAST_TIMEOUT_MS in vain for its reply to a piece of a snapshot. */
+    bool has_missed_longest_timeout;
 
     /* ---- while it is up ---- */
 
