@@ -124,7 +124,7 @@ static const struct hive_command verbs[] = {
          "between queens takes longer than the election timeout, there is no leader: start the cluster with "
          "a longer --election-timeout. That option also raises the limit of 1s for a --one-way delay, above "
          "which the other queen cannot connect. A drone cannot register behind a delay of 500ms or more, and "
-         "a large snapshot fails behind one of 5s; no option raises these limits. " LINKS,
+         "a snapshot fails behind one of 15s; no option raises these limits. " LINKS,
      .examples = "launcher delay queens queens 50ms±10\n    Simulate queens on three continents\n"},
     {.name = "env",
      .summary = "Print the variables by which programs find the cluster",
