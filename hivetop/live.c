@@ -322,7 +322,8 @@ static bool take_keys(struct live *live)
     return false;
 }
 
-/* Reads the rest of a word such as "yes" whose first letter has ended the dashboard, since the shell would run it as a command. */
+/* Reads the rest of a word such as "yes" whose first letter has ended the dashboard, since the shell would
+ * run it as a command. */
 static void drop_last_word(struct word *word)
 {
     bool is_typing = word->key == 'y' || word->key == 'Y';

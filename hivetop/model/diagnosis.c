@@ -70,9 +70,9 @@ static int rank_link(const struct summary *summary, const struct node *to)
     return to && to == summary->leader ? TO_LEADER : TO_QUEEN;
 }
 
-/* "no link to q2,q4 delay q3 50ms lose q3 10%": faults of the links from this queen, the cut ones first. `is_own`:
- * not those that are the problem of another node, which is cut off from the leader or behind slow links, or
- * is a drone. */
+/* "no link to q2,q4 delay q3 50ms lose q3 10%": faults of the links from this queen, the cut ones first.
+ * `is_own`: not those that are the problem of another node, which is cut off from the leader or behind slow
+ * links, or is a drone. */
 static void append_faults(const struct model *model, const struct summary *summary, const struct node *node,
                           bool is_own, char *text, size_t bytes)
 {
@@ -341,7 +341,8 @@ static bool find_cut_of_drone(const struct model *model, const struct node *ends
     return false;
 }
 
-/* Many links are easier to understand by the nodes that they separate from the leader. False: no link is cut. */
+/* Many links are easier to understand by the nodes that they separate from the leader. False: no link is
+ * cut. */
 static bool append_links(const struct model *model, const struct summary *summary,
                          struct diagnosis *diagnosis)
 {

@@ -8,8 +8,8 @@
 /* Returns true if no packet gets through: the link is cut, or loses all packets. */
 bool link_faults_is_cut(const struct hive_fault *fault);
 
-/* Returns true if this rule of the node `from` has a delay besides that of slow motion, which is no fault. The
- * short delays of a queen with `has_covered_delay` do not count either, as they are reported together. */
+/* Returns true if this rule of the node `from` has a delay besides that of slow motion, which is no fault.
+ * The short delays of a queen with `has_covered_delay` do not count either, as they are reported together. */
 bool link_faults_is_delayed(const struct model *model, const struct node *from,
                             const struct hive_fault *fault);
 

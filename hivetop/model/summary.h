@@ -39,7 +39,8 @@ struct summary {
     /* How many more voters may fail; negative if the majority is lost. It is 0, too, if links between the
      * remaining voters are cut, lossy or too slow for elections, since nothing can be promised then. */
     int spare;
-    /* `drones_up`: they answer or the leader reaches them, their link to it is not cut, and it has not given them up. */
+    /* `drones_up`: they answer or the leader reaches them, their link to it is not cut, and it has not given
+     * them up. */
     int drones_up, drones;
     /* They do not answer us, but the leader has not given them up. */
     int drones_unseen;
@@ -105,7 +106,8 @@ bool summary_is_voter(const struct summary *summary, const struct node *node);
 /* A voter reaches a majority, itself included. */
 bool quorum_exists(const struct model *model, const struct summary *summary);
 
-/* Returns true if enough voters run, but none reaches a majority over links on which elections are sure to work. */
+/* Returns true if enough voters run, but none reaches a majority over links on which elections are sure to
+ * work. */
 bool quorum_lacks_links(const struct model *model, const struct summary *summary);
 
 /* Returns the number of voters that will still work after the action, even if their links are cut. */

@@ -2,7 +2,8 @@
  * commands, themes and nodes while the user types. Choosing a line does the same as its key, with the same
  * questions and refusals.
  *
- * A menu collects typed letters in the text of its layer. If that text is a name of a line, the line is selected. After any other text, Enter chooses nothing. */
+ * A menu collects typed letters in the text of its layer. If that text is a name of a line, the line is
+ * selected. After any other text, Enter chooses nothing. */
 #include <ctype.h>
 #include <sys/param.h>
 
@@ -390,7 +391,8 @@ static unsigned choose_end(const struct press *press, const struct menu_line *li
     return REACTION_QUIT;
 }
 
-/* Handles a key in the menu for quitting: y and Ctrl-C stop the cluster, d leaves it running, and n goes back. Within a word, those letters are no keys. */
+/* Handles a key in the menu for quitting: y and Ctrl-C stop the cluster, d leaves it running, and n goes
+ * back. Within a word, those letters are no keys. */
 static unsigned leave_key(const struct press *press)
 {
     int letter = press->text[0] || !isascii(press->code) ? 0 : tolower(press->code);

@@ -206,7 +206,8 @@ static void offer(struct hint *hint, const struct node *node, bool is_selected, 
     }
 }
 
-/* With marks, the key that helps would do something else, so they have to go first. Escape removes them only on the main screen. */
+/* With marks, the key that helps would do something else, so they have to go first. Escape removes them only
+ * on the main screen. */
 static void offer_unmarking(const struct view *view, struct hint *hint, int next_code, const char *next_word)
 {
     if (!view->ui->top->below)

@@ -1,4 +1,5 @@
-/* Words that are typed into dialogs, one letter after the other. None of their letters may act as a command. */
+/* Words that are typed into dialogs, one letter after the other. None of their letters may act as a
+ * command. */
 #include <ctype.h>
 
 #include "unit/hivetop/fixture.h"
