@@ -14,6 +14,8 @@ from cluster import await_
 from key_pairs import QUEENS, Move, Player, generate_move
 
 PAIRS = int(os.environ.get("HIVE_KEY_PAIRS", "0"))
+NUMBERS = range(PAIRS or 2)
+BATCH = 4  # pairs on one cluster; many more would exceed the time limit of a test
 SEED = os.environ.get("HIVE_KEY_SEED", "1")
 SETTINGS = [(slow, size) for slow in (0, 20) for size in ((80, 24), (120, 35))]
 
@@ -26,10 +28,11 @@ def start(state, open_terminal, *options, drones=3, size=(120, 35)):
     return Player(state, terminal)
 
 
+@pytest.mark.parametrize("first", NUMBERS[::BATCH])
 @pytest.mark.parametrize(("slow", "size"), SETTINGS if PAIRS else SETTINGS[:1])
-def test_the_advice_repairs_generated_pairs(state, open_terminal, slow, size):
+def test_the_advice_repairs_generated_pairs(state, open_terminal, slow, size, first):
     player = start(state, open_terminal, *(("--election-timeout", "150-300") if PAIRS else ()), size=size)
-    for number in range(PAIRS or 2):
+    for number in NUMBERS[first:][:BATCH]:
         generator = random.Random(f"{SEED} {slow} {size} {number}")
         moves = [generate_move(generator), generate_move(generator)]
         state.order("slow", str(slow or "off"))
