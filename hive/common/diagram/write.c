@@ -281,7 +281,9 @@ static void take_entry_event(struct search *search, const struct hive_event *eve
         if (!is_author)
             return; /* a later leader does not count the copies of this entry (figure 8 of the Raft paper) */
         search->receivers[lanes_first(node)] |= peer;
-        add_step(write, WRITE_COPY, event, peer, peer & ~node, node);
+        bool has_lost_vote = peer & write->members.voters && !event->voters; /* it was wiped, for example */
+        if (!search->is_committed || !has_lost_vote)
+            add_step(write, WRITE_COPY, event, peer, peer & ~node, node);
     } else {
         if (!is_by_leader(search->story, event))
             add_step(write, WRITE_LEARN, event, peer ? node : 0, peer, node);
