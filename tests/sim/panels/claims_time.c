@@ -77,6 +77,9 @@ void claims_check_slowest_copy(const struct claim *claim, const struct write_dia
     if (fate->committed_us == TRUTH_NEVER || truth.action_us > fate->sent_us ||
         truth_candidates(fate->term + 1))
         return;
+    for (const struct truth_write *other = truth.writes; other < truth.writes + TRUTH_WRITES; other++)
+        if (other->index > fate->index)
+            return; /* a queen reports only on the last write in its log, which may have been sent earlier */
     uint64_t drawn = 0;
     int64_t own_us = 0;
     for (const struct write_step *step = write->steps; step < write->steps + write->count; step++)
@@ -96,7 +99,8 @@ void claims_check_slowest_copy(const struct claim *claim, const struct write_dia
             last_us = time_us;
         }
     }
-    if (last_us > MAX(second_last_us, fate->committed_us) + MUCH_LATER_US && slowest)
+    bool is_voter = slowest && truth_at(fate->author, last_us - 1)->intact_voters & TRUTH_BIT(slowest);
+    if (is_voter && last_us > MAX(second_last_us, fate->committed_us) + MUCH_LATER_US)
         claims_count("the copy of a slow queen is drawn", drawn & TRUTH_BIT(slowest), claim);
 }
 
