@@ -12,7 +12,8 @@
 #include "options/words.h"
 #include "run/recorder.h"
 
-#define MISTIMED_ATTEMPTS 12
+#define EXTRA_ATTEMPTS 3 /* for each attempt that timing has spoilt */
+#define ATTEMPTS_MAX   12
 
 static pthread_mutex_t steps_lock = PTHREAD_MUTEX_INITIALIZER;
 
@@ -96,8 +97,8 @@ static bool attempt(struct run *run)
         scenario_run(run->scenario, &trial);
         judge(run, &trial, aside);
         has_missed = verdict->kind == VERDICT_NOT_TESTED && !trial.is_miss_final && !verdict->was_stopped;
-        if (trial.is_mistimed)
-            run->attempts = MISTIMED_ATTEMPTS;
+        if (trial.is_mistimed && run->attempts + EXTRA_ATTEMPTS <= ATTEMPTS_MAX)
+            run->attempts += EXTRA_ATTEMPTS;
         run->settings.left_ms = trial.left_ms;
         trial_finish(&trial);
     }

@@ -219,16 +219,24 @@ static bool deliver_before_election(struct trial *trial, int old, const char *wh
     return !is_too_late;
 }
 
+static bool has_open_appends(const struct trial *trial)
+{
+    for (unsigned rest = trial->alive; rest; rest &= rest - 1)
+        if (trial->traffic.senders[FIRST_OF(rest)].open_appends > 0)
+            return true;
+    return false;
+}
+
 /* Commits a put, kills the leader `old`, delivers its kept messages late, and reads all keys. `what` names
  * these messages. */
 static void deliver_after_put(struct trial *trial, int old, const char *what)
 {
     move_put_and_kill_leader(trial, ALL);
     trial_expect(trial, leads_in_kept_term(trial, old), "there was an unplanned election");
-    /* A lab's handlers run in any order, so the first copy can overtake the put at a follower that lags. */
-    for (int copies = trial->settings->is_lab ? 2 : 1; copies > 0; copies--)
-        trial_expect_in_time(trial, deliver_before_election(trial, old, what),
-                             "a follower did not take the late message before the next election");
+    if (trial->settings->is_lab) /* its handlers run in any order, so a late message could overtake the put */
+        TRIAL_AWAIT(trial, !has_open_appends(trial), CHANCE_MS);
+    trial_expect_in_time(trial, deliver_before_election(trial, old, what),
+                         "a follower did not take the late message before the next election");
     clients_require(trial, PUT, 0, ALL);
     clients_require_all(trial, GET, ALL);
 }

@@ -169,10 +169,11 @@ void script_two_candidates(struct trial *trial)
     TRIAL_AWAIT(trial, senders[one].broadcasts > broadcasts, CHANCE_MS);
     campaign_expect_votes(trial, one, voters, term);
     campaign_expect_votes(trial, other, ONLY(old), term);
-    campaign_await_replies(trial, voters, one, SETTLE_MS / 4); /* threads may reorder what arrives at once */
+    int64_t reply_ms = trial->settings->is_lab ? CHANCE_MS : SETTLE_MS / 4; /* only a lab always replies */
+    campaign_await_replies(trial, voters, one, reply_ms); /* threads may reorder what arrives at once */
     traffic_mark(trial);
     move_deliver_late(trial, ONLY(other), voters, "a vote request");
-    campaign_await_replies(trial, voters, other, SETTLE_MS / 4); /* before a put makes the logs longer */
+    campaign_await_replies(trial, voters, other, reply_ms); /* before a put makes the logs longer */
     trial_expect_in_time(trial, trial_highest_term(trial, voters) <= term || !term,
                          "another election began before the voters answered");
     ask_winner(trial, one, other, ONLY(FIRST_OF(voters)));

@@ -293,6 +293,7 @@ static void count_sent(struct traffic *traffic, const struct transit *transit)
     traffic->has_terms |= clue_is_append(clue) && clue->term;
     traffic->has_pre_votes |= clue->kind == HIVE_MESSAGE_PRE_VOTE;
     sender->appends += clue_is_append(clue);
+    sender->open_appends -= is_reply(clue) && !clue->is_election;
     sender->answered |= ONLY(transit->to);
     if (clue->term > sender->highest_term)
         sender->highest_term = clue->term;
@@ -404,9 +405,11 @@ static void on_arrived_value(void *context, uint64_t number)
 void traffic_on_delivered(void *context, const struct transit *transit)
 {
     struct trial *trial = context;
-    if (!transit->clue.is_request && transit->from != transit->to)
-        values_find(trial->value_base, transit->data, transit->bytes, on_arrived_value,
-                    &(struct sighting){.trial = trial, .transit = transit});
+    if (transit->clue.is_request || transit->from == transit->to)
+        return;
+    trial->traffic.senders[transit->to].open_appends += clue_is_append(&transit->clue);
+    values_find(trial->value_base, transit->data, transit->bytes, on_arrived_value,
+                &(struct sighting){.trial = trial, .transit = transit});
 }
 
 /* Returns the one of `replicas` that seems to have led the last commit, or REPLICA_NONE. That is the replica

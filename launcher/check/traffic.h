@@ -66,6 +66,8 @@ struct sender {
     unsigned addressed;
     /* The replicas to which this one has sent anything since traffic_mark. */
     unsigned answered;
+    /* The count of the appends that have arrived at this replica, less that of its replies to them. */
+    int64_t open_appends;
     /* By receiver: when this replica last sent a message that may accept an append, or 0. */
     int64_t accepted_us[REPLICAS];
     /* By candidate: the last terms in which this replica was seen to grant and to refuse it a vote, or 0. */
