@@ -10,6 +10,7 @@
 #include "daemon/experiments.h"
 #include "daemon/joining.h"
 #include "daemon/operation.h"
+#include "daemon/stopper.h"
 #include "hive/api.h"
 #include "hive/buffer.h"
 #include "hive/file.h"
@@ -205,27 +206,39 @@ static void send_removal(struct operation *operation, const char *leader,
     hive_target_finish(&target);
 }
 
+/* Appends `text` to the note of the answer, and frees `text`. */
+static void add_note(struct operation *operation, char *text)
+{
+    char *note = operation->note ? hive_format("%s; %s", operation->note, text) : hive_strdup(text);
+    snprintf(operation->note_text, sizeof operation->note_text, "%s", note);
+    operation->note = operation->note_text;
+    free(note);
+    free(text);
+}
+
+/* Adds a note to the answer if the removed node `i` may have left programs that the launcher cannot end. No
+ * stopper follows a drone that is removed. */
+static void note_remaining_programs(struct operation *operation, size_t i)
+{
+    const struct hive_cluster_file_node *node = &operation->nodes->cluster_file->nodes[i];
+    bool is_out_of_reach = node->host || !stopper_knows_directory(operation->nodes, i);
+    if (node->role == HIVE_ROLE_DRONE && node->exit_status && is_out_of_reach)
+        add_note(operation,
+                 hive_format("%s did not end normally, so its programs may still run", node->name));
+}
+
 /* Adds a note to the answer that the removed node's data remains on its host. If the cluster keeps its data,
- * the note names the directory. An earlier note is kept. */
+ * the note names the directory. */
 static void note_remaining_data(struct operation *operation, const struct hive_cluster_file_node *node)
 {
     const struct hive_cluster_file *cluster_file = operation->nodes->cluster_file;
     char *directory = hosts_directory(cluster_file, node->host);
-    struct hive_buffer note = {0};
-    if (operation->note)
-        hive_buffer_format(&note, "%s; ", operation->note);
-    if (node->role == HIVE_ROLE_DRONE && node->exit_status) /* no stopper follows a drone that is removed */
-        hive_buffer_format(&note, "%s did not end normally, so its programs may still run; ", node->name);
     if (cluster_file->keep)
-        hive_buffer_format(&note,
-                           "its data remains on its host %s: delete "
-                           "${XDG_STATE_HOME:-~/.local/state}/hive-hosts/%s/data/%s",
-                           node->host, directory, node->name);
+        add_note(operation, hive_format("its data remains on its host %s: delete "
+                                        "${XDG_STATE_HOME:-~/.local/state}/hive-hosts/%s/data/%s",
+                                        node->host, directory, node->name));
     else
-        hive_buffer_append_text(&note, "its data remains on its host until the cluster ends");
-    snprintf(operation->note_text, sizeof operation->note_text, "%s", note.data);
-    operation->note = operation->note_text;
-    hive_buffer_finish(&note);
+        add_note(operation, hive_strdup("its data remains on its host until the cluster ends"));
     free(directory);
 }
 
@@ -241,6 +254,7 @@ static void await_process(struct operation *operation, size_t i, int64_t now_ms)
         send_removal(operation, "", node, now_ms); /* a killed or cut-off drone has not left by itself */
     } else if (plan->actual == RUN_DOWN) {
         operation->removed_json = hive_cluster_file_node_json(node);
+        note_remaining_programs(operation, i);
         if (node->host)
             note_remaining_data(operation, node);
         nodes_remove(operation->nodes, i);

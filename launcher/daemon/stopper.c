@@ -88,11 +88,17 @@ static bool has_own_directory(const struct hive_strings *arguments)
     return false;
 }
 
+bool stopper_knows_directory(const struct nodes *nodes, size_t i)
+{
+    return node_command_is_own(&nodes->cluster_file->nodes[i], nodes->command) &&
+           !has_own_directory(&nodes->command->drone_arguments);
+}
+
 /* Returns true if node `i` needs a stopper, and can get one. */
 static bool needs_stopper(struct nodes *nodes, size_t i)
 {
     const struct hive_cluster_file_node *node = &nodes->cluster_file->nodes[i];
-    if (!node_command_is_own(node, nodes->command) || has_own_directory(&nodes->command->drone_arguments))
+    if (!stopper_knows_directory(nodes, i))
         warn_of_unknown(nodes, i, "the drone does not use the launcher's data directory");
     if (!node->host)
         return stopper_check(nodes, i) > 0;

@@ -14,6 +14,9 @@
  * have not ended. */
 size_t stopper_check(struct nodes *nodes, size_t i);
 
+/* Returns true if the drone `i` uses the launcher's data directory. Only then can its programs be found. */
+bool stopper_knows_directory(const struct nodes *nodes, size_t i);
+
 /* Starts a stopper for node `i`, which must be down, if the cluster is ending and the node may have left
  * programs behind. Warns if that is not possible. */
 void stopper_start(struct nodes *nodes, size_t i);

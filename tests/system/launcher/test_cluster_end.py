@@ -246,6 +246,14 @@ def test_a_killed_drone_of_another_program_is_named_and_the_next_stop_ends_its_p
     check_end(shop, finish(shop.begin("launcher --name shop --detach && launcher stop")), "fits")
 
 
+@pytest.mark.parametrize("verb", ["kill", "stop"])
+def test_the_removal_of_a_drone_of_another_program_tells_of_its_programs(shop, verb):
+    shop.start("--hive", HIVE, "--drone-args", "--allow exec")
+    shop.deploy(0)
+    errors = shop.begin(f"launcher {verb} d1 && launcher remove --force d1").communicate(timeout=PATIENCE_S)[1]
+    assert ("its programs may still run" in errors) == is_alive(shop.pid) == (verb == "kill"), errors
+
+
 def test_a_drone_that_has_never_started_causes_no_warning(shop):
     shop.start("--drone-args", "--no-such-option")
     assert finish(shop.begin("launcher stop")) == []
