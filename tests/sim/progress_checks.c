@@ -357,11 +357,27 @@ static bool try_rest(struct office *office, bool *was_at_rest)
     return true;
 }
 
+/* True if a queen still requests to join, and the majority may be too slow for the timeout of that request.
+ * Each such request appends an entry, so the cluster is not at rest. The reference states this limit. */
+static bool is_too_slow_for_join(const struct node *leader)
+{
+    const struct world *world = leader->world;
+    const struct raft_configuration *members = raft_configuration(raft_of(leader));
+    for (unsigned i = 1; i <= SIM_NODES; i++) {
+        const struct node *node = &world->nodes[i];
+        if (node->state == NODE_UP && node->wants_to_join && !raft_configuration_find(members, node->id))
+            return longest_round_trip_us(world) > world->config.request_timeout_ms * MS;
+    }
+    return false;
+}
+
 /* Repeats try_rest until the cluster was at rest. Returns false as `observe` does. */
 static bool rest(struct office *office)
 {
     bool was_at_rest = false;
     for (unsigned tries = 0; !was_at_rest; tries++) {
+        if (tries == MAX_RESTS && is_too_slow_for_join(office->leader))
+            return true;
         if (tries == MAX_RESTS)
             world_fail(office->world, "progress: the log of %s grows without clients",
                        office->leader->address);
