@@ -212,6 +212,8 @@ static bool deliver_before_election(struct trial *trial, int old, const char *wh
     unsigned in_time = traffic_answered(trial, old) & ~traffic->broadcasters;
     if (in_time || trial->settings->is_lab)
         return in_time == followers && trial_highest_term(trial, followers) == term;
+    if (!traffic->has_names) /* an unused field can make the next leader's appends look like rejections */
+        return !is_too_late;
     /* A follower that has timed out first sends its rejection after its vote requests. */
     trial_wait(trial, trial_patience_ms(SETTLE_MS));
     for (; followers; followers &= followers - 1)

@@ -266,7 +266,8 @@ unsigned traffic_voters(const struct traffic *traffic, int candidate, uint64_t t
 }
 
 /* Records the reply to a vote request. A reply's term may be outdated, so a granted vote counts only if its
- * receiver was a candidate in that term. */
+ * receiver was a candidate in that term. Refusals count only once a vote has counted, because an unused
+ * field can make every vote request look like a refusal. */
 static void record_vote(struct trial *trial, const struct transit *reply)
 {
     struct traffic *traffic = &trial->traffic;
@@ -274,11 +275,11 @@ static void record_vote(struct trial *trial, const struct transit *reply)
     uint64_t term =
         trial->settings->is_lab ? network_replica(trial->network, reply->from).term : reply->clue.term;
     unsigned candidates = traffic_candidates(traffic, term);
-    traffic->has_votes |= reply->clue.is_granted;
     if (traffic->has_votes && reply->clue.kind == HIVE_MESSAGE_NO)
         voter->refused_terms[reply->to] = term;
     if (!reply->clue.is_granted || !(candidates & ONLY(reply->to)))
         return;
+    traffic->has_votes = true;
     traffic->has_double_vote |= candidates & ONLY(reply->from);
     for (int rival = 0; rival < REPLICAS; rival++)
         traffic->has_double_vote |= rival != reply->to && voter->granted_terms[rival] == term;

@@ -34,9 +34,20 @@ static bool has_entries(const struct packet *packet)
     return entries && (entries->child || (cJSON_IsString(entries) && *entries->valuestring));
 }
 
+/* Returns the field that says yes or no, or NULL. A program with one struct for all replies sends both the
+ * field for votes and the field for appends, and leaves the unused one false. */
+static const cJSON *find_verdict(const struct packet *packet, bool is_election)
+{
+    const cJSON *granted = find_field(packet, PATTERNS("*granted"));
+    const cJSON *success = find_field(packet, PATTERNS("success*", "accept*", "ok"));
+    if (cJSON_IsTrue(granted) || !cJSON_IsBool(success))
+        return granted;
+    return is_election && cJSON_IsBool(granted) ? granted : success;
+}
+
 static enum hive_message_kind kind_of(const struct packet *packet, const struct clue *clue, int from)
 {
-    const cJSON *verdict = find_field(packet, PATTERNS("*granted", "success*", "accept*", "ok"));
+    const cJSON *verdict = find_verdict(packet, clue->is_election);
     const char *type = clue->type;
     if (clue->is_request || matches(type, PATTERNS("read_ok", "write_ok", "cas_ok")))
         return HIVE_MESSAGE_OTHER; /* a request or reply that is passed on for a client */

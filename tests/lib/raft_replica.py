@@ -73,6 +73,7 @@ STYLES = {
     "wrap": 'all messages are {"type": "raft", "msg": {...}}',
     "encode": "the same, with the message in base64",
     "scramble": "the same, in an encoding that hides the values, too",
+    "one-struct": 'every message has the fields "success" and "granted", which are false if unused',
     "no-noop": "a new leader appends no entry",
     "single": "an append has at most one entry",
     "step-back": "a leader goes back one entry for each heartbeat",
@@ -144,6 +145,8 @@ class Raft:
             self.journal.write(json.dumps([self.term, self.voted_for, first, self.log[first:]]).encode() + b"\n")
 
     def send(self, to, kind, **fields):
+        if "one-struct" in self.styles:
+            fields = {"success": False, "granted": False, **fields}
         message = {"type": kind, "term": self.term, "leader": self.leader or "FFFF", **fields}
         if "encode" in self.styles:
             message = binascii.b2a_base64(json.dumps(message).encode(), newline=False).decode()

@@ -143,6 +143,17 @@ def test_a_bug_does_not_pass_because_a_replica_times_out_before_the_decisive_mes
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize("scenario", ["repaired-voter", "duplicate-votes", "own-vote"])
+def test_unused_fields_are_not_taken_for_refused_votes(state, scenario):
+    for _ in range(4):
+        found = check(state, replica(style="one-struct"), scenario, "--keeps-state", "--timeout=1m")
+        if found["result"] != "not_tested":
+            break
+        assert "planned votes" not in found["reason"], found
+    assert found["result"] == "passed", found
+
+
+@pytest.mark.slow
 def test_a_heartbeat_does_not_hide_the_second_vote_of_a_winner(state):
     program = replica("win-frees-vote", "encode,beat-first")
     runs = side_by_side(lambda _: check(state, program, "two-candidates"), range(5))

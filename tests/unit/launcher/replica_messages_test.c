@@ -1,4 +1,5 @@
 /* The messages of a user's replica, and what they reveal. In the texts, ' stands for ". */
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -68,6 +69,26 @@ TEST(roles_follow_from_any_usual_names)
         sends(&hints, names[i][1], "'term':2", HIVE_RAFT_LEADER, 2);
         sends(&hints, names[i][3], "'term':3,'leader':'0000'", HIVE_RAFT_FOLLOWER, 3);
         assert_int_equal(hints.leader, 4);
+    }
+}
+
+TEST(an_unused_field_does_not_change_a_reply)
+{
+    static const char *const replies[][3] = {
+        {"vote_reply", "granted", "success"},
+        {"append_reply", "success", "granted"},
+        {"reply", "VoteGranted", "ok"},
+        {"reply", "ok", "VoteGranted"},
+    };
+    static const char *const unused_values[] = {"false", "null"};
+    for (size_t i = 0; i < 8 * COUNT(replies); i++) {
+        const char *const *reply = replies[i / 8];
+        bool is_yes = i & 1, is_first = i & 2;
+        char used[32], unused[32], fields[64];
+        snprintf(used, sizeof used, "'%s':%s", reply[1], is_yes ? "true" : "false");
+        snprintf(unused, sizeof unused, "'%s':%s", reply[2], unused_values[i / 4 % 2]);
+        snprintf(fields, sizeof fields, "%s,%s", is_first ? used : unused, is_first ? unused : used);
+        assert_int_equal(clue(0, reply[0], fields).kind, is_yes ? HIVE_MESSAGE_YES : HIVE_MESSAGE_NO);
     }
 }
 
