@@ -93,6 +93,7 @@ static void depose(struct trial *trial, bool fails_calls)
     traffic_capture(trial, majority, CAPTURE_ELECTION);
     uint64_t put = move_strand(trial, old, 0, 1);
     trial_expect(trial, clients_await_spread(trial, old, put), "the old leader sent no entry");
+    uint64_t term = trial->traffic.senders[old].append_term;
     traffic_keep(trial, ONLY(old));
     move_put_and_kill_leader(trial, majority);
     if (trial->settings->is_lab) { /* this deposes the old leader, and answers none of its calls */
@@ -108,6 +109,10 @@ static void depose(struct trial *trial, bool fails_calls)
         move_deliver_late(trial, ONLY(old), ALL, "an append");
     campaign_introduce(trial, old, majority & trial->alive);
     clients_try(trial, GET, 1, ONLY(old), trial_patience_ms(CHANCE_MS));
+    /* An append in a term that the old leader has not won does no harm if a follower has timed out first. */
+    if (trial->settings->is_lab)
+        trial_expect_in_time(trial, trial->traffic.senders[old].append_term == term,
+                             "the old leader sent an append in a later term, but no entry was lost");
 }
 
 void script_deposed_append(struct trial *trial)

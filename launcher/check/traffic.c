@@ -298,6 +298,8 @@ static void count_sent(struct traffic *traffic, const struct transit *transit)
     sender->answered |= ONLY(transit->to);
     if (clue->term > sender->highest_term)
         sender->highest_term = clue->term;
+    if (clue_is_append(clue) && clue->term > sender->append_term)
+        sender->append_term = clue->term;
     if (clue->kind == HIVE_MESSAGE_VOTE && clue->term)
         hive_buffer_append(&sender->candidate_terms, &clue->term, sizeof clue->term);
     if (!is_reply(clue) || !traffic->has_names)

@@ -74,6 +74,8 @@ struct sender {
     uint64_t granted_terms[REPLICAS], refused_terms[REPLICAS];
     /* The term of each vote request of the replica, as an array of uint64_t. */
     struct hive_buffer candidate_terms;
+    /* The highest term in an append of the replica, or 0. */
+    uint64_t append_term;
     /* The highest term in a message of the replica, or 0. */
     uint64_t highest_term;
     /* The count of the messages that this replica got, and the term in the last one, or 0. */

@@ -236,6 +236,30 @@ def test_a_scenario_has_not_passed_if_its_situation_did_not_arise(state, package
     assert (run["result"], run["reason"]) == ("not_tested", reason), run
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("switches", ["go-on-as-follower", "one-call,repeat-as-follower"])
+def test_a_deposed_leader_does_not_pass_because_the_followers_time_out_before_its_append(state, tmp_path, switches):
+    """The followers time out only in the first attempt, so a further attempt can find the bug."""
+    use_go(state)
+    package = write_lab(tmp_path, 2025, "index := args.PrevLogIndex\n", """index := args.PrevLogIndex
+        if os.Mkdir(os.Getenv("MARKS")+string(rune('0'+rf.me)), 0o700) == nil {
+            os.Mkdir("first-attempt", 0o700)
+        }
+        _, missing := os.Stat("first-attempt")
+        if count := len(args.Entries); missing == nil && count > 0 && args.Entries[count-1].Term < rf.lastTerm() {
+            for rf.Term <= args.Term {
+                rf.campaign()
+            }
+        }
+        """, RAFT)
+    for number in range(3):
+        state.environment.update(LAB_FAULT=switches, MARKS=str(tmp_path / f"started-{number}-"))
+        run, = run_scenarios(state, package, ["deposed-append"])["scenarios"]
+        if run["result"] != "passed" and run["acknowledged"]:
+            break
+    assert run["result"] != "passed" and run["acknowledged"], run
+
+
 def test_the_heading_is_the_fact_and_no_rule_is_guessed(state, package):
     """The follower answers its client from the wrong entry, so the history is not linearizable either."""
     state.environment["LAB_FAULT"] = "probe,commit-beyond"
