@@ -687,6 +687,13 @@ void model_take_load(struct model *model, const struct load_figures *load)
     model->load = *load;
 }
 
+void model_take_covered_delay(struct model *model, struct node *node, bool is_covered)
+{
+    if (node->has_covered_delay != is_covered)
+        model_report(model, &(struct update){.kind = UPDATE_COVERED, .node = node, .flag = is_covered});
+    node->has_covered_delay = is_covered;
+}
+
 void model_take_launcher(struct model *model, bool is_running)
 {
     if (model->has_launcher != is_running)
@@ -741,7 +748,6 @@ static void take_listed_node(struct model *model, const struct hive_cluster_file
     node->is_supervised = true;
     node->is_remote = entry->host != NULL;
     node->peer_port = entry->peer_port;
-    node->has_covered_delay = entry->has_covered_delay;
     node->state = entry->state;
     node->process = entry->process;
     node->exit_status = entry->exit_status;

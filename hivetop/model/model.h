@@ -144,6 +144,7 @@ enum update_kind {
     UPDATE_LOAD,           /* load */
     UPDATE_DECISIONS,      /* node, decisions, count */
     UPDATE_TASK_NAMES,     /* task_names, count */
+    UPDATE_COVERED,        /* node, flag: slow motion covers its delay */
     UPDATE_KINDS
 };
 
@@ -285,6 +286,7 @@ void model_take_usage(struct model *model, struct node *node, struct hive_usage 
 void model_take_launcher(struct model *model, bool is_running);
 void model_take_suspension(struct model *model, bool is_suspended);
 void model_take_load(struct model *model, const struct load_figures *load);
+void model_take_covered_delay(struct model *model, struct node *node, bool is_covered);
 
 /* The node's process was stopped (SIGSTOP) or continued. */
 void model_take_stopped(struct model *model, struct node *node, bool is_stopped);

@@ -123,6 +123,8 @@ static int apply_to_node(struct recording_reader *reader, enum recording_type ty
         apply_transition(model, node, line);
     else if (type == RECORDING_STOPPED)
         model_take_stopped(model, node, line->flag);
+    else if (type == RECORDING_COVERED)
+        model_take_covered_delay(model, node, line->flag);
     else if (type == RECORDING_STORY)
         model_take_story(model, node, line->events, line->event_count);
     else if (type == RECORDING_DECISIONS)
@@ -188,6 +190,7 @@ static int apply_line(struct recording_reader *reader, enum recording_type type,
     case RECORDING_USAGE:
     case RECORDING_TRANSITION:
     case RECORDING_STOPPED:
+    case RECORDING_COVERED:
     case RECORDING_STORY:
     case RECORDING_DECISIONS:
     case RECORDING_NAME:

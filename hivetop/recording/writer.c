@@ -31,6 +31,7 @@ static const enum recording_type types[UPDATE_KINDS] = {
     [UPDATE_USAGE]          = RECORDING_USAGE,
     [UPDATE_DECISIONS]      = RECORDING_DECISIONS,
     [UPDATE_TASK_NAMES]     = RECORDING_TASK_NAMES,
+    [UPDATE_COVERED]        = RECORDING_COVERED,
 };
 /* clang-format on */
 
@@ -125,7 +126,6 @@ void recording_write_nodes(struct recording_writer *writer, const struct model *
         struct hive_cluster_file_node *listed = &file.nodes[file.node_count++];
         listed->role = node->role;
         listed->peer_port = node->peer_port;
-        listed->has_covered_delay = node->has_covered_delay;
         listed->state = node->state;
         listed->process = node->process;
         listed->exit_status = node->exit_status;
@@ -179,6 +179,8 @@ static void write_answer(struct recording_writer *writer, const struct model *mo
                                          .text = node->failure});
     if (node->is_stopped)
         recording_write(writer, model, &(struct update){.kind = UPDATE_STOPPED, .node = node, .flag = true});
+    if (node->has_covered_delay)
+        recording_write(writer, model, &(struct update){.kind = UPDATE_COVERED, .node = node, .flag = true});
 }
 
 /* Records the events that this queen has reported so far. */

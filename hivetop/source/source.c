@@ -13,6 +13,7 @@
 #include "hive/log.h"
 #include "hive/memory.h"
 #include "reports/log_reader.h"
+#include "story/story.h"
 
 static void forget_logs(struct source *source)
 {
@@ -109,6 +110,20 @@ static void take_token(struct source *source, const struct hive_cluster_file *cl
     source->is_replaced = strcmp(source->token, token) != 0;
 }
 
+static void take_covered_delays(const struct hive_cluster_file *cluster_file, struct model *model)
+{
+    struct hive_buffer names = {0};
+    char *path = hive_cluster_file_path(cluster_file, CONTROL_COVERED_FILE);
+    bool has_names =
+        cluster_file->slow && hive_file_read(path, HIVE_CLUSTER_FILE_BYTES, &names, NULL) == 0 && names.size;
+    for (size_t i = 0; i < model->queen_count; i++) {
+        struct node *queen = model->nodes[i];
+        model_take_covered_delay(model, queen, has_names && story_has_name(names.data, queen->name));
+    }
+    free(path);
+    hive_buffer_finish(&names);
+}
+
 /* Updates `source` and the model from a cluster state file that was just read. */
 static void take(struct source *source, struct hive_cluster_file *cluster_file, struct model *model)
 {
@@ -126,6 +141,7 @@ static void take(struct source *source, struct hive_cluster_file *cluster_file, 
         model_take_launcher(model, true);
     take_last_messages(source, cluster_file, model); /* so that the event has the reason */
     model_take_cluster_file(model, cluster_file);
+    take_covered_delays(cluster_file, model);
     take_last_messages(source, cluster_file, model); /* for nodes that were not known before */
     model_take_launcher(model, is_running);
 }

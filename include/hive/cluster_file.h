@@ -46,8 +46,6 @@ struct hive_cluster_file_node {
     int64_t changed_at_ms, changed_monotonic_ms;
     /* Its data are to be removed before it runs again; stays set until they are gone. */
     bool is_wiping;
-    /* Its links have a delay that slow motion covers with its own. It takes the place of padding. */
-    bool has_covered_delay;
     /* If the other nodes do not use `address`: their port; else 0. It takes the place of padding. */
     int peer_port;
     /* Absolute paths in the cluster's directory; owned. */

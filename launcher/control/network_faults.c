@@ -9,11 +9,13 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/param.h>
+#include <unistd.h>
 
 #include "hive/buffer.h"
 #include "hive/clock.h"
 #include "hive/cluster_file.h"
 #include "hive/error.h"
+#include "hive/file.h"
 #include "hive/http_client.h"
 #include "hive/json.h"
 #include "hive/limits.h"
@@ -109,9 +111,10 @@ static bool is_covered(const struct links *links, const struct link *link)
     return link && link->delay_ms > 0 && link->delay_ms <= HIVE_SLOW_MESSAGE_MS * links->slow;
 }
 
-void links_mark_covered(const struct links *links, struct hive_cluster_file *cluster_file)
+int links_save_covered(const struct links *links, const struct hive_cluster_file *cluster_file,
+                       struct hive_error *error)
 {
-    struct hive_cluster_file_node *nodes = cluster_file->nodes;
+    const struct hive_cluster_file_node *nodes = cluster_file->nodes;
     int counts[HIVE_QUEENS] = {0}, most = 0;
     size_t queens = 0;
     while (queens < MIN(cluster_file->node_count, HIVE_QUEENS) && nodes[queens].role == HIVE_ROLE_QUEEN)
@@ -121,8 +124,19 @@ void links_mark_covered(const struct links *links, struct hive_cluster_file *clu
             counts[a] += is_covered(links, links_find(links, nodes[a].name, nodes[b].name));
         most = MAX(most, counts[a]);
     }
-    for (size_t a = 0; a < queens; a++)
-        nodes[a].has_covered_delay = most > 0 && counts[a] == most;
+    struct hive_buffer names = {0};
+    for (size_t a = 0; a < queens && most > 0; a++)
+        if (counts[a] == most)
+            hive_buffer_format(&names, "%s%s", names.size ? "," : "", nodes[a].name);
+    char *path = hive_cluster_file_path(cluster_file, CONTROL_COVERED_FILE);
+    int result = 0;
+    if (names.size)
+        result = hive_file_write(path, names.data, names.size, 0600, error);
+    else
+        unlink(path);
+    free(path);
+    hive_buffer_finish(&names);
+    return result;
 }
 
 static void append_rule(struct hive_buffer *json, const struct hive_cluster_file_node *to,

@@ -53,9 +53,10 @@ bool links_heal(struct links *links, const char *from, const char *to);
 /* The first matching rule, or NULL. */
 const struct link *links_find(const struct links *links, const char *from, const char *to);
 
-/* Sets `has_covered_delay` for the queens that have the most delays which slow motion covers, and clears it
- * for the others. The rules of a queen cannot show such a delay, because they have that of slow motion. */
-void links_mark_covered(const struct links *links, struct hive_cluster_file *cluster_file);
+/* Writes the queens with the most delays that slow motion covers to CONTROL_COVERED_FILE. The rules of a
+ * queen cannot show such a delay, because they have that of slow motion. Returns 0 or a negative errno. */
+int links_save_covered(const struct links *links, const struct hive_cluster_file *cluster_file,
+                       struct hive_error *error);
 
 /* True if the node needs to be told about rules, or about slow motion. */
 bool links_concern(const struct links *links, const struct hive_cluster_file_node *node);

@@ -130,8 +130,8 @@ static int64_t save(struct event_loop *loop, int64_t now_ms)
         return INT64_MAX;
     if (now_ms < loop->save_again_ms)
         return loop->save_again_ms;
-    links_mark_covered(&nodes->links, nodes->cluster_file);
-    if (cluster_is_there(nodes->cluster) && hive_cluster_file_save(nodes->cluster_file, &error)) {
+    if (cluster_is_there(nodes->cluster) && (links_save_covered(&nodes->links, nodes->cluster_file, &error) ||
+                                             hive_cluster_file_save(nodes->cluster_file, &error))) {
         if (!loop->save_again_ms)
             report_event(nodes->report, REPORT_BAD, "cluster", "%s", error.message);
         return loop->save_again_ms = now_ms + SAVE_AGAIN_MS;

@@ -83,7 +83,7 @@ static void restore_links(struct nodes *nodes, const struct links *before)
             nodes_find(nodes, before->items[i].to, &ignored))
             links->items[links->count++] = before->items[i];
     send_rules(nodes);
-    nodes->is_changed |= links->slow > 0; /* for links_mark_covered */
+    nodes->is_changed |= links->slow > 0; /* for links_save_covered */
     if (links->slow != before->slow)
         nodes_slow_down(nodes, before->slow, false);
 }

@@ -47,7 +47,6 @@ static const struct hive_json_field node_fields[] = {
     {"changed_at_ms",        HIVE_JSON_NUMBER, NODE(changed_at_ms)},
     {"changed_monotonic_ms", HIVE_JSON_NUMBER, NODE(changed_monotonic_ms)},
     {"wiping",               HIVE_JSON_FLAG,   NODE(is_wiping)},
-    {"covered_delay",        HIVE_JSON_FLAG,   NODE(has_covered_delay)},
     {"peer_port",            HIVE_JSON_INT,    NODE(peer_port), .max = UINT16_MAX - 1},
     {"data_directory",       HIVE_JSON_STRING, NODE(data_directory)},
     {"log_path",             HIVE_JSON_STRING, NODE(log_path)},

@@ -28,6 +28,10 @@ struct link_change {
 /* In the directory of a cluster whose links the launcher relays: by name, the body of PUT /faults. */
 #define CONTROL_LINKS_FILE "links.json"
 
+/* In the directory of a cluster in slow motion: the queens whose delay that covers, as in "q1,q3". The file
+ * is written before the cluster state file, and is missing if there is no such queen. */
+#define CONTROL_COVERED_FILE "covered-delays"
+
 /* The usual factor of slow motion: elections take 3 to 6 seconds. */
 #define SLOW_DEFAULT 20
 

@@ -41,6 +41,12 @@ static const struct hive_json_field stopped_fields[] = {
     {0},
 };
 
+static const struct hive_json_field covered_fields[] = {
+    {"node",    HIVE_JSON_TEXT, LINE(node), .is_required = true},
+    {"covered", HIVE_JSON_FLAG, LINE(flag)},
+    {0},
+};
+
 static const struct hive_json_field launcher_fields[] = {
     {"up", HIVE_JSON_FLAG, LINE(flag)},
     {"suspended", HIVE_JSON_FLAG, LINE(is_suspended)},
@@ -62,7 +68,6 @@ static const struct hive_json_field listed_fields[] = {
     {"started_at",  HIVE_JSON_NUMBER, LISTED(process.started_at)},
     {"exit_status", HIVE_JSON_INT,    LISTED(exit_status)},
     {"changed_at_ms", HIVE_JSON_NUMBER, LISTED(changed_at_ms)},
-    {"covered_delay", HIVE_JSON_FLAG, LISTED(has_covered_delay)},
     {0},
 };
 
@@ -172,6 +177,7 @@ const struct recording_layout recording_layouts[RECORDING_TYPES] = {
     [RECORDING_CLOCK]        = {"clock",      clock_fields},
     [RECORDING_DECISIONS]    = {"decisions",  decisions_fields},
     [RECORDING_TASK_NAMES]   = {"task_names", task_names_fields},
+    [RECORDING_COVERED]      = {"covered_delay", covered_fields},
     [RECORDING_TRANSITION]   = {"transition", transition_fields},
     [RECORDING_MEMBERS]      = {"members",    event_fields},
     [RECORDING_FAULT]        = {"fault",      fault_fields},

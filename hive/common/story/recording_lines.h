@@ -33,6 +33,7 @@ enum recording_type {
     RECORDING_CLOCK,
     RECORDING_DECISIONS,
     RECORDING_TASK_NAMES,
+    RECORDING_COVERED,
     /* An action that came after release 1.8. Older readers skip a line of an unknown type, but report an
      * unknown action as damage. */
     RECORDING_NEWER_ACTION,

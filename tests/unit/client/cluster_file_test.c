@@ -94,14 +94,12 @@ TEST(the_format_of_the_file_is_stable)
         "\"queen\",\"state\":\"running\",\"address\":\"127.0.0.1:8080\",\"pid\":4711,\"started_at\":"
         "123456789012,"
         "\"exit_status\":0,\"starts\":2,\"changed_at_ms\":1790000000001,\"changed_monotonic_ms\":5,"
-        "\"wiping\":false,\"covered_delay\":false,\"peer_port\":0,\"data_directory\":\"/old/data/"
-        "\\\"q1\\\"\",\"log_path\":\"/old/"
+        "\"wiping\":false,\"peer_port\":0,\"data_directory\":\"/old/data/\\\"q1\\\"\",\"log_path\":\"/old/"
         "q1.log\",\"program\":\"/old/"
         "hive\",\"host\":null},"
         "{\"name\":\"d1\",\"role\":\"drone\",\"state\":\"dead\",\"address\":\"[::1]:5001\",\"pid\":0,"
         "\"started_at\":0,\"exit_status\":139,\"starts\":0,\"changed_at_ms\":0,\"changed_monotonic_ms\":0,"
-        "\"wiping\":false,\"covered_delay\":false,\"peer_port\":0,\"data_directory\":null,\"log_path\":null,"
-        "\"program\":null,"
+        "\"wiping\":false,\"peer_port\":0,\"data_directory\":null,\"log_path\":null,\"program\":null,"
         "\"host\":null}]}";
     char data_directory[] = "/old/data/\"q1\"", log_path[] = "/old/q1.log", program[] = "/old/hive";
     struct hive_cluster_file_node nodes[] = {
