@@ -54,7 +54,8 @@ bool diagnosis_has_faults(const struct model *model, const struct node *node)
 {
     for (size_t i = 0; node->has_health && i < node->health.fault_count; i++) {
         const struct hive_fault *fault = &node->health.faults[i];
-        if (fault->cut || fault->loss_percent > 0 || link_faults_is_delayed(model, node, fault))
+        if (fault->cut || fault->loss_percent > 0 || link_faults_is_delayed(model, node, fault) ||
+            link_faults_is_of_drone(model, node, fault))
             return true;
     }
     return node->has_covered_delay;
@@ -227,7 +228,7 @@ static bool is_slow_drone(const struct model *model, const struct summary *summa
 bool diagnosis_is_unwell(const struct model *model, const struct summary *summary, const struct node *node)
 {
     char text[256];
-    return is_cut_off(summary, node) || node == behind_slow_links(summary) || node->has_covered_delay ||
+    return is_cut_off(summary, node) || node == behind_slow_links(summary) ||
            is_slow_drone(model, summary, node) || explain(model, summary, node, true, text, sizeof text);
 }
 
@@ -326,23 +327,34 @@ static void append_state(const struct model *model, const struct summary *summar
     }
 }
 
-/* Finds the two ends of a cut link of a running drone. Returns false if there is none. */
-static bool find_cut_of_drone(const struct model *model, const struct node *ends[2])
+/* Returns the first rule of a running node that `is_wanted` accepts, and sets the ends of its link. Returns
+ * NULL if there is none. */
+static const struct hive_fault *find_rule(const struct model *model, const struct node *ends[2],
+                                          bool (*is_wanted)(const struct model *, const struct node *,
+                                                            const struct hive_fault *))
 {
-    for (size_t i = model->queen_count; i < model->node_count; i++) {
-        ends[1] = model->nodes[i];
-        for (size_t j = 0; ends[1]->condition == CONDITION_UP && j < ends[1]->health.fault_count; j++) {
-            const struct hive_fault *fault = &ends[1]->health.faults[j];
-            ends[0] = link_faults_is_cut(fault) ? model_node(model, fault->to) : NULL;
-            if (ends[0])
-                return true;
+    for (size_t i = 0; i < model->node_count; i++) {
+        ends[0] = model->nodes[i];
+        for (size_t j = 0; ends[0]->condition == CONDITION_UP && j < ends[0]->health.fault_count; j++) {
+            const struct hive_fault *fault = &ends[0]->health.faults[j];
+            ends[1] = is_wanted(model, ends[0], fault) ? model_node(model, fault->to) : NULL;
+            if (ends[1] && ends[1]->condition == CONDITION_UP)
+                return fault;
         }
     }
-    return false;
+    return NULL;
 }
 
-/* Many links are easier to understand by the nodes that they separate from the leader. False: no link is
- * cut. */
+/* Any loss counts against the cluster's health. A cut that only drones report does not. */
+static bool is_unhealthy_cut(const struct model *model, const struct node *from,
+                             const struct hive_fault *fault)
+{
+    (void)model;
+    return link_faults_is_cut(fault) && (from->role == HIVE_ROLE_QUEEN || !fault->cut);
+}
+
+/* Many links are easier to understand by the nodes that they separate from the leader. False: no cut
+ * affects the cluster's health. */
 static bool append_links(const struct model *model, const struct summary *summary,
                          struct diagnosis *diagnosis)
 {
@@ -362,7 +374,7 @@ static bool append_links(const struct model *model, const struct summary *summar
             far[far_count - 1] = node;
     }
     if (!count && !far_count && summary->leader)
-        count = find_cut_of_drone(model, ends);
+        count = find_rule(model, ends, is_unhealthy_cut) != NULL;
     if (!count && !far_count)
         return false;
     begin_cause(diagnosis, far_count ? far[0] : ends[0], ACTION_HEAL);
@@ -466,6 +478,25 @@ static void append_covered_delays(const struct model *model, struct diagnosis *d
         format_append(diagnosis->text, sizeof diagnosis->text, "%d queens", count);
     else
         append_names(first, count, diagnosis);
+}
+
+/* Names the faults that change no verdict, so that the user can still find and heal them: a cut between
+ * drones, and delays that are no longer than that of slow motion. */
+static void append_harmless_faults(const struct model *model, struct diagnosis *diagnosis)
+{
+    const struct node *ends[2];
+    append_covered_delays(model, diagnosis);
+    const struct hive_fault *fault =
+        diagnosis->node[0] ? NULL : find_rule(model, ends, link_faults_is_of_drone);
+    if (!fault)
+        return;
+    const struct node *drone = ends[0]->role == HIVE_ROLE_DRONE ? ends[0] : ends[1];
+    begin_cause(diagnosis, drone, ACTION_HEAL);
+    if (fault->cut)
+        format_append(diagnosis->text, sizeof diagnosis->text, "the link %s - %s is cut", ends[0]->name,
+                      ends[1]->name);
+    else
+        format_append(diagnosis->text, sizeof diagnosis->text, "messages of %s are delayed", drone->name);
 }
 
 /* A candidate does not count for the leader's majority, although nothing is wrong with it. */
@@ -697,7 +728,6 @@ static void append_causes(const struct model *model, const struct summary *summa
     if (are_links_first)
         append_states(model, summary, HIVE_ROLE_QUEEN, diagnosis);
     append_challengers(model, summary, diagnosis);
-    append_covered_delays(model, diagnosis);
     append_unwell(model, summary, HIVE_ROLE_QUEEN, has_links, diagnosis);
     if (!are_drones_first)
         append_states(model, summary, HIVE_ROLE_DRONE, diagnosis);
@@ -966,6 +996,8 @@ void diagnosis_make(const struct model *model, const struct summary *summary, st
         diagnosis->spare = 0;
     if (summary->leader)
         append_stopped_drones(model, summary, &causes);
+    size_t counted_bytes = strlen(causes.text);
+    append_harmless_faults(model, &causes);
     if (checks_is_broken(&model->checks)) {
         char line[CHECKS_TEXT_BYTES + 64];
         checks_line(&model->checks, line, sizeof line);
@@ -1022,6 +1054,7 @@ void diagnosis_make(const struct model *model, const struct summary *summary, st
     else
         judge_working(model, summary, has_cause, diagnosis);
     diagnosis->causes_at = causes.text[0] ? strlen(diagnosis->text) + 2 : 0;
+    diagnosis->harmless_at = strlen(diagnosis->text) + counted_bytes;
     format_append(diagnosis->text, sizeof diagnosis->text, "%s", causes.text);
     memcpy(diagnosis->ends_cause, causes.ends_cause, sizeof diagnosis->ends_cause);
     memcpy(diagnosis->node, causes.node, sizeof diagnosis->node);

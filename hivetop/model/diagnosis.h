@@ -23,6 +23,8 @@ struct diagnosis {
     char text[DIAGNOSIS_TEXT_BYTES];
     /* Where its causes begin, which are enough on a narrow screen; 0: there are none. */
     size_t causes_at;
+    /* If this is not 0, the text from here on names only faults that do not affect the state. */
+    size_t harmless_at;
     /* The places between two causes, counted from `causes_at`. */
     bool ends_cause[DIAGNOSIS_TEXT_BYTES];
     /* The failures that the cluster survives: as in the summary, but none if writes do not work as it is. */

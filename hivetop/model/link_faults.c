@@ -18,9 +18,13 @@ bool link_faults_is_delayed(const struct model *model, const struct node *from,
 {
     /* The node's answer may be from before the end of slow motion. */
     int64_t slow = MAX(model->slow, MIN(from->health.slow, HIVE_SLOWEST));
-    if (fault->jitter_ms > 0 || fault->delay_ms > HIVE_SLOW_MESSAGE_MS * slow)
-        return true;
-    const struct node *to = fault->delay_ms > 0 ? model_node(model, fault->to) : NULL;
+    return fault->jitter_ms > 0 || fault->delay_ms > HIVE_SLOW_MESSAGE_MS * slow;
+}
+
+bool link_faults_is_of_drone(const struct model *model, const struct node *from,
+                             const struct hive_fault *fault)
+{
+    const struct node *to = fault->cut || fault->delay_ms > 0 ? model_node(model, fault->to) : NULL;
     if (!to || from->has_covered_delay || to->has_covered_delay)
         return false;
     return from->role == HIVE_ROLE_DRONE || to->role == HIVE_ROLE_DRONE; /* slow motion leaves those alone */

@@ -8,10 +8,14 @@
 /* Returns true if no packet gets through: the link is cut, or loses all packets. */
 bool link_faults_is_cut(const struct hive_fault *fault);
 
-/* Returns true if this rule of the node `from` has a delay besides that of slow motion, which is no fault.
- * The short delays of a queen with `has_covered_delay` do not count either, as they are reported together. */
+/* Returns true if this rule of the node `from` has more delay than slow motion gives the queens. */
 bool link_faults_is_delayed(const struct model *model, const struct node *from,
                             const struct hive_fault *fault);
+
+/* Returns true if this rule cuts a link of a drone, or delays it however little. A link to a queen with
+ * `has_covered_delay` does not count, since that queen's delays are reported together. */
+bool link_faults_is_of_drone(const struct model *model, const struct node *from,
+                             const struct hive_fault *fault);
 
 /* Returns a delay whose beginning makes a follower time out, and with which a leader cannot stay. */
 int64_t link_faults_delay_ms(const struct model *model);

@@ -159,6 +159,8 @@ void summary_json(const struct model *model, struct hive_buffer *out)
     struct diagnosis diagnosis;
     summary_of(model, &summary);
     diagnosis_make(model, &summary, &diagnosis);
+    if (diagnosis.harmless_at > 0 && diagnosis.harmless_at < sizeof diagnosis.text)
+        diagnosis.text[diagnosis.harmless_at] = '\0';
     cJSON *json = cJSON_CreateObject();
     add_text_or_null(json, "cluster", model->cluster);
     cJSON_AddNumberToObject(json, "time_ms", (double)model->unix_ms);

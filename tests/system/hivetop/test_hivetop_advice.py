@@ -72,6 +72,27 @@ def test_a_delay_that_slow_motion_covers_is_named_and_healed(state, open_termina
     assert json.loads(state.order("links", "--json"))["slow"] == 20
 
 
+def test_a_harmless_fault_is_named_but_scripts_find_the_cluster_well(state, open_terminal):
+    player = start(state, open_terminal, drones=2, size=(80, 24))
+    state.order("slow", "20")
+
+    def health():
+        command = [BIN / "hivetop", "--json", "--require-well", "--timeout", "30s"]
+        result = subprocess.run(command, env=state.environment, capture_output=True, check=True)
+        return json.loads(result.stdout)["health"]["text"]
+
+    before = health()
+    for fault, shown in (
+        ("cut d1 d2", "the link d1 - d2 is cut"),
+        ("delay d2 others 20ms", "messages of d2 are delayed"),
+        ("delay q2 others 20ms", "slow motion covers the delay of q2"),
+    ):
+        state.order(*fault.split())
+        player.terminal.await_text(f"{shown} .*X heal")
+        assert health() == before
+        assert "X" in player.follow_advice()
+
+
 def test_a_typed_yes_only_answers(state, open_terminal):
     terminal = start(state, open_terminal, drones=1).terminal
     terminal.press(":", "q2", "Enter", "K")
