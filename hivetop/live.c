@@ -32,6 +32,7 @@
 #define DOUBLE_MS 500 /* between the two clicks of a double click */
 
 #define LAST_WORD_MS 500 /* how long the end of the program waits for each further letter of "yes" */
+#define HELD_KEY_MS  50  /* between two checks whether a held key is due */
 
 #define KEYS_MS         100 /* the longest time spent on keys between two frames */
 #define GATHER_MS       20  /* one frame shows all answers that arrive within this time */
@@ -265,8 +266,6 @@ static void take_key(struct live *live, int key)
     struct app *app = live->app;
     model_set_time(&app->model, hive_clock_monotonic_ms(), hive_clock_unix_ms());
     live->is_urgent = true;
-    if (word_take_key(&app->ui.word, key, app->model.now_ms))
-        return;
     live->status_until_ms = 0;
     bool is_followed = input_needs_pace(&app->ui, key) && screen_has_input(ALONE_MS);
     if (is_accident(live, key, is_followed))
@@ -315,10 +314,14 @@ static bool take_keys(struct live *live)
 {
     int64_t until_ms = hive_clock_monotonic_ms() + KEYS_MS;
     for (int key; !live->is_over && (key = screen_key()) != KEYS_NONE;) {
-        take_key(live, key);
+        if (!word_take_key(&live->app->ui.word, key, hive_clock_monotonic_ms()))
+            take_key(live, key);
         if (hive_clock_monotonic_ms() >= until_ms)
             return true;
     }
+    int held = word_release(&live->app->ui.word, hive_clock_monotonic_ms());
+    if (held != KEYS_NONE)
+        take_key(live, held);
     return false;
 }
 
@@ -395,6 +398,8 @@ int app_run_live(struct app *app, const struct app_options *options, struct hive
             save_config(&live);
         else if (live.save_at_ms && save_ms < wait_ms)
             wait_ms = (int)save_ms;
+        if (app->ui.word.state == WORD_HELD && wait_ms > HELD_KEY_MS)
+            wait_ms = HELD_KEY_MS;
         wait_for_anything(&live, has_keys ? 0 : wait_ms);
         has_keys = take_keys(&live);
     }

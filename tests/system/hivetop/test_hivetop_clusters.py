@@ -35,7 +35,7 @@ def test_kill_the_leader_and_watch_the_election(start_local, open_terminal):
     assert new_leader != leader and new_term > term
     terminal.resize(80, 90)  # after split votes, the election leaves the events no room on a small screen
     terminal.await_text(rf"{leader} was killed")
-    terminal.press("C-l", "e")  # every step; directly after y, e would be a part of "yes"
+    terminal.press("e")  # every step
     terminal.await_text(rf"q\d is a candidate in term {new_term}")
     terminal.await_text(rf"{new_leader} became leader of term {new_term}")
     terminal.press("e")

@@ -129,3 +129,36 @@ TEST(commands_still_follow_an_answer_at_once)
     assert_int_equal(type_at(scene, "ye", WORD_PAUSE_MS), REACTION_ACT);
     assert_ptr_equal(scene->ui.top->screen, &events_screen);
 }
+
+TEST(a_single_command_after_a_dialog_is_not_lost)
+{
+    static const char *const cases[] = {"Kye", "Kyee", "Kne", "cce", "ccr", "hht", "?xv"};
+    struct word *word = &scene->ui.word;
+    for (size_t i = 0; i < LENGTH(cases); i++) {
+        open_dialog(scene, cases[i][0]);
+        type(scene, cases[i] + 1);
+        assert_int_equal(word_release(word, word->key_ms + 500), KEYS_NONE);
+        assert_int_equal(word_release(word, word->key_ms + 1000), cases[i][2]);
+        assert_int_equal(word_release(word, word->key_ms + 1000), KEYS_NONE);
+        assert_false(word_take_key(word, 'j', word->key_ms + 1100));
+    }
+}
+
+TEST(no_letter_of_an_answer_acts_later)
+{
+    static const char *const answers[] = {"yes", "Yes", "YES", "no", "No", "NO", "yeah", "y\r", "ok"};
+    for (size_t i = 0; i < LENGTH(answers); i++) {
+        open_dialog(scene, 'K');
+        type(scene, answers[i]);
+        assert_int_equal(word_release(&scene->ui.word, INT32_MAX), KEYS_NONE);
+    }
+}
+
+TEST(a_key_that_is_tried_again_gets_through)
+{
+    open_dialog(scene, 'K');
+    type(scene, "t");
+    int64_t begin_ms = scene->ui.word.key_ms;
+    for (int64_t ms = 500; word_take_key(&scene->ui.word, 'y', begin_ms + ms); ms += 500)
+        assert_true(ms < 3000);
+}
