@@ -267,6 +267,20 @@ static bool follows_unseen(const struct model *model, const struct node *node)
     return leader ? is_unseen(leader) : node->health.leader[0] || node->report.has_parts;
 }
 
+/* Returns true if the drone cannot register because the leader's answers come too late. Its requests still
+ * arrive, so the leader may add it and give it up again and again. */
+static bool is_too_far(const struct model *model, const struct summary *summary, const struct node *node)
+{
+    if (!summary->leader || !is_up(node) || node->health.ready || node->health.queen[0])
+        return false;
+    for (size_t i = 0; i < node->health.fault_count; i++) {
+        const struct hive_fault *fault = &node->health.faults[i];
+        if (strcmp(fault->to, summary->leader->address) == 0)
+            return link_faults_is_delayed(model, node, fault);
+    }
+    return false;
+}
+
 /* Returns true if the leader has given the drone up. It soon stops listing such a drone, but does not list a
  * new one yet either. */
 static bool is_given_up(const struct summary *summary, const struct node *node)
@@ -285,7 +299,8 @@ static void add_drone(const struct model *model, struct summary *summary, const 
     summary->drones++;
     bool is_cut_off = summary->leader && quorum_is_cut(summary->leader, node);
     bool is_up_elsewhere = summary_is_up_elsewhere(model, summary, node);
-    summary->drones_up += (is_up(node) || is_up_elsewhere) && !is_cut_off && !is_given_up(summary, node);
+    bool is_unusable = is_cut_off || is_given_up(summary, node) || is_too_far(model, summary, node);
+    summary->drones_up += (is_up(node) || is_up_elsewhere) && !is_unusable;
     summary->has_drones_elsewhere |= is_up_elsewhere;
     if (is_unseen(node) && !is_cut_off && !is_up_elsewhere) {
         const struct hive_drone_health *drone = summary_drone(summary, node->address);

@@ -956,6 +956,17 @@ TEST(slow_and_lossy_links_are_named_and_marked_like_cut_ones)
     }
 }
 
+TEST(a_drone_that_cannot_register_across_a_delay_is_not_counted)
+{
+    struct model *model = calm_model(scene, 3, 3);
+    struct node *drone = fixture_node(model, "d1");
+    add_fault(drone, fixture_node(model, "q1"), (struct hive_fault){.delay_ms = 1000});
+    assert_shows(scene, "DRONES 3/3");
+    drone->health.ready = false;
+    drone->health.queen[0] = '\0';
+    assert_shows(scene, "DRONES 2/3");
+}
+
 TEST(a_note_begins_with_the_link_that_matters_most)
 {
     static const char *const others[] = {"d1", "q3", "q1"};
