@@ -197,8 +197,10 @@ void election_title(const struct election *election, char *text, size_t bytes)
     else if (is_leader_undisturbed(election))
         hive_buffer_format(&title, "%s still leads term %" PRIu64,
                            election->lanes.names[lanes_first(election->old_leader)], election->term_before);
+    else if (!election->last_round && election->favourite != LANES_NONE)
+        hive_buffer_format(&title, "%s is not a candidate yet", election->lanes.names[election->favourite]);
     else
-        hive_buffer_append_text(&title, election->last_round ? "no winner yet" : "no election has begun");
+        hive_buffer_append_text(&title, "no winner yet");
     if (election->has_duration) {
         char time[LANES_TIME_BYTES];
         lanes_format_time(election->won_us - election->begin_us, time);

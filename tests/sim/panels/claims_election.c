@@ -284,10 +284,11 @@ static bool is_winner(const struct claim *claim)
     return truth_winner(claim->numbers[0], &won_us) == claim_queen(claim->names[0]);
 }
 
-/* No queen is known to have run in the term. */
-static bool is_only_pre_vote(const struct claim *claim)
+/* None of these queens is known to have run in the term. */
+static bool has_none_run(const struct claim *claim, uint64_t queens)
 {
-    EACH_QUEEN(queen, truth_candidates(claim->numbers[0]))
+    uint64_t candidates = truth_candidates(claim->numbers[0]) & queens;
+    EACH_QUEEN(queen, candidates)
         EACH_STATE(state, queen) {
             if (state->term != claim->numbers[0])
                 continue;
@@ -296,6 +297,16 @@ static bool is_only_pre_vote(const struct claim *claim)
             break;
         }
     return true;
+}
+
+static bool is_only_pre_vote(const struct claim *claim)
+{
+    return has_none_run(claim, UINT64_MAX);
+}
+
+static bool is_no_candidate(const struct claim *claim)
+{
+    return has_none_run(claim, claim->names[0]);
 }
 
 static bool still_leads(const struct claim *claim)
@@ -308,7 +319,8 @@ static const struct claim_rule title_rules[] = {
     {"of term %: @ won*", is_winner},
     {"of term %: nobody won*", has_no_winner},
     {"of term %: no winner yet*", has_no_winner_yet},
-    {"for term %: (no election has begun|a minority tries in vain)", is_only_pre_vote},
+    {"for term %: a minority tries in vain", is_only_pre_vote},
+    {"for term %: @ is not a candidate yet", is_no_candidate},
     {"for term %: @ still leads term %", still_leads},
     {0},
 };
