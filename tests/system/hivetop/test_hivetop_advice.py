@@ -12,6 +12,7 @@ import time
 import pytest
 from cluster import await_
 from key_pairs import QUEENS, Move, Player, generate_move
+from terminal import run_hivetop
 
 PAIRS = int(os.environ.get("HIVE_KEY_PAIRS", "0"))
 NUMBERS = range(PAIRS or 2)
@@ -77,8 +78,8 @@ def test_a_harmless_fault_is_named_but_scripts_find_the_cluster_well(state, open
     state.order("slow", "20")
 
     def health():
-        command = [BIN / "hivetop", "--json", "--require-well", "--timeout", "30s"]
-        result = subprocess.run(command, env=state.environment, capture_output=True, check=True)
+        result = run_hivetop("--json", "--require-well", "--timeout=20", environment=state.environment)
+        assert result.returncode == 0, result.stderr
         return json.loads(result.stdout)["health"]["text"]
 
     before = health()
