@@ -41,8 +41,8 @@ struct diagnosis {
 
 void diagnosis_make(const struct model *model, const struct summary *summary, struct diagnosis *diagnosis);
 
-/* Writes why the node is not well ("killed by you", "no link to q2,q4", "disk stalled"). False: it is well, and
- * the text is empty. */
+/* Writes why the node is not well ("killed by you", "no link to q2,q4", "disk stalled"). False: it is well,
+ * and the text is empty. */
 bool diagnosis_of_node(const struct model *model, const struct summary *summary, const struct node *node,
                        char *text, size_t bytes);
 

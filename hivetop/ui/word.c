@@ -1,5 +1,6 @@
 /* Commands often follow an answer at once, as E or v follows y. So a key counts as a second letter only if a
- * usual answer begins with those two letters. If no third letter follows, as in y and e, that key acts late. */
+ * usual answer begins with those two letters. If no third letter follows, as in y and e, that key acts
+ * after a short wait. */
 #include "ui/word.h"
 
 #include <ctype.h>
