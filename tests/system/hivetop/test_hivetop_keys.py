@@ -144,6 +144,7 @@ def help_shows(terminal):
     try:
         return terminal.await_text("hivetop: keys", seconds=2)
     except AssertionError:
+        terminal.press("Escape")  # a dialog ignores an Escape that comes before it is shown
         return None
 
 
