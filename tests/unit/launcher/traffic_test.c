@@ -44,6 +44,7 @@ TEST(each_candidate_of_each_term_is_remembered)
 TEST(an_election_does_not_replace_a_captured_reply)
 {
     struct trial *trial = calloc(1, sizeof *trial);
+    trial->settings = &(struct trial_settings){0};
     traffic_capture(trial, ONLY(1), CAPTURE_NO_ELECTION);
     send_lost(trial, 1, 0, (struct clue){.kind = HIVE_MESSAGE_YES, .term = 3});
     send_lost(trial, 1, 0, (struct clue){.kind = HIVE_MESSAGE_VOTE, .is_election = true, .term = 4});
