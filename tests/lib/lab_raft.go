@@ -503,7 +503,7 @@ func (rf *Raft) nextMessage() APPLYMSG {
 	return APPLYMSG{CommandValid: true, Command: rf.Log[rf.applied-rf.Base].Command, CommandIndex: rf.applied}
 }
 
-// hasQuorum returns true if a majority has answered the leader of late.
+// hasQuorum returns true if a majority has recently answered the leader.
 func (rf *Raft) hasQuorum() bool {
 	count := 0
 	for peer, answered := range rf.answered {
