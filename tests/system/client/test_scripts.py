@@ -61,9 +61,11 @@ def test_ctrl_c_ends_a_command_and_the_loop_around_it(cluster, command, dead_add
 
 @pytest.mark.parametrize("command", WAITING)
 def test_nothing_stays_when_the_pipeline_has_ended(cluster, command):
+    # A submitted text can be done before the client first waits. The client then reports a change whose output was lost.
+    status_of_lost_output = 8 if command.startswith("hive submit") else 1
     for prefix in "", "trap '' PIPE;":  # a service of systemd ignores SIGPIPE
         result = run(cluster, f"set -o pipefail; {prefix} {command} | true")
-        has_lost_output = result.returncode == 1 and "cannot write to standard output" in result.stderr
+        has_lost_output = result.returncode == status_of_lost_output and "cannot write to standard output" in result.stderr
         assert result.returncode in (0, 128 + signal.SIGPIPE) or has_lost_output, result
 
 
