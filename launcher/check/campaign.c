@@ -26,6 +26,28 @@ void campaign_expect_votes(struct trial *trial, int candidate, unsigned voters, 
     }
 }
 
+static int64_t count_broadcasts(const struct trial *trial, unsigned replicas)
+{
+    int64_t count = 0;
+    for (; replicas; replicas &= replicas - 1)
+        count += trial->traffic.senders[FIRST_OF(replicas)].broadcasts;
+    return count;
+}
+
+struct bystanders campaign_bystanders(const struct trial *trial, unsigned candidates)
+{
+    unsigned replicas = ALL & ~candidates & ~ONLY(trial->leader);
+    return (struct bystanders){replicas, count_broadcasts(trial, replicas)};
+}
+
+void campaign_expect_no_election(struct trial *trial, struct bystanders bystanders)
+{
+    if (trial->traffic.has_names || trial->traffic.has_pre_votes)
+        return;
+    trial_expect_in_time(trial, count_broadcasts(trial, bystanders.replicas) == bystanders.broadcasts,
+                         "there was an unplanned election");
+}
+
 void campaign_introduce(struct trial *trial, int replica, unsigned voters)
 {
     trial_draw(trial, STEP_LINKS, ALL & ~voters & ~ONLY(replica), 0, "r%d reaches %s; other links are cut",
@@ -37,9 +59,26 @@ void campaign_introduce(struct trial *trial, int replica, unsigned voters)
         trial_wait(trial, trial_patience_ms(SETTLE_MS / 4));
 }
 
+/* Waits until the candidates have answered their leader twice, since the first reply may be to an earlier
+ * append. A follower that times out before it has read the last append gets no votes. Some followers answer
+ * no heartbeats, so the scenario also goes on without replies. */
+static void await_caught_up(struct trial *trial, unsigned candidates)
+{
+    struct bystanders followers = campaign_bystanders(trial, 0);
+    for (int i = 0; i < 2; i++) {
+        traffic_mark(trial);
+        if (!campaign_await_replies(trial, candidates, trial->leader, CHANCE_MS + trial->election_ms))
+            break;
+    }
+    campaign_expect_no_election(trial, followers);
+}
+
 bool campaign_keep_requests(struct trial *trial, unsigned candidates, unsigned voters)
 {
+    if (!trial->traffic.has_names) /* otherwise, the messages show the refusals of the voters */
+        await_caught_up(trial, candidates);
     unsigned one = ONLY(FIRST_OF(candidates));
+    struct bystanders bystanders = campaign_bystanders(trial, candidates);
     trial_connect(trial, ALL & ~candidates, one, candidates & ~one);
     if (trial->traffic.has_pre_votes) {
         trial_step(trial, "only the pre-votes for %s get through", trial_names(candidates).text);
@@ -49,6 +88,7 @@ bool campaign_keep_requests(struct trial *trial, unsigned candidates, unsigned v
     bool has_all = clients_await_broadcast(trial, candidates, trial->muted ? CAPTURE_VOTE : CAPTURE_ELECTION);
     trial->muted = 0;
     trial_set_links(trial, candidates, 0);
+    campaign_expect_no_election(trial, bystanders);
     return trial_expect(trial, has_all, "a follower without a leader requested no votes");
 }
 

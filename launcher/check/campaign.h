@@ -48,6 +48,21 @@ bool campaign_keep_requests(struct trial *trial, unsigned candidates, unsigned v
  * it does if the candidate's log lags, or if it has timed out first. Does nothing for the unknown term 0. */
 void campaign_expect_votes(struct trial *trial, int candidate, unsigned voters, uint64_t term);
 
+/* Followers that stay connected to a leader, and the sum of their broadcasts at the start of a scenario's
+ * decisive steps. */
+struct bystanders {
+    unsigned replicas;
+    int64_t broadcasts;
+};
+
+/* Returns all replicas other than the leader and the `candidates`. */
+struct bystanders campaign_bystanders(const struct trial *trial, unsigned candidates);
+
+/* Marks the scenario as not tested if a bystander has begun an election since campaign_bystanders. This
+ * applies only to messages without recognized names, which do not show whether the election has cost a
+ * candidate its votes or its term. */
+void campaign_expect_no_election(struct trial *trial, struct bystanders bystanders);
+
 /* Waits up to `ms` until each of `senders` has sent a message to `to` since traffic_mark. Returns false if
  * one of them has not. */
 bool campaign_await_replies(struct trial *trial, unsigned senders, int to, int64_t ms);

@@ -82,6 +82,7 @@ void script_duplicate_votes(struct trial *trial)
     unsigned pair = ONLY(candidate) | ONLY(voter);
     campaign_keep_requests(trial, ONLY(candidate), move_followers(trial, ~ONLY(candidate), MAJORITY));
     unsigned majority = move_cut_off(trial, pair);
+    struct bystanders bystanders = campaign_bystanders(trial, pair);
     int64_t appends = trial->traffic.senders[candidate].appends;
     uint64_t term = term_of(trial, candidate);
     move_duplicate(trial, pair);
@@ -96,6 +97,7 @@ void script_duplicate_votes(struct trial *trial)
     bool has_led = network_replica(trial->network, candidate).role == HIVE_RAFT_LEADER ||
                    trial->traffic.senders[candidate].appends > appends;
     trial_expect(trial, !has_led, "the candidate seemed to lead without a majority");
+    campaign_expect_no_election(trial, bystanders);
     trial_kill(trial, ONLY(trial->leader));
     campaign_introduce(trial, candidate, trial->alive & ~ONLY(candidate));
     clients_send(trial, GET, 1, candidate, CHANCE_MS);
@@ -201,6 +203,7 @@ void script_own_vote(struct trial *trial)
     unsigned pair = ONLY(one) | ONLY(other), voters = ALL & ~pair, asked = ONLY(trial->leader) | ONLY(other);
     bool is_same_term = keep_rival_requests(trial, one, other, voters & ~asked);
     uint64_t term = term_of(trial, one);
+    struct bystanders bystanders = campaign_bystanders(trial, pair);
     trial_set_links(trial, asked, ONLY(one));
     traffic_mark(trial);
     move_deliver_late(trial, ONLY(one), asked, "a vote request");
@@ -212,6 +215,7 @@ void script_own_vote(struct trial *trial)
     trial_expect(trial, is_same_term, "the candidates were in different terms");
     trial_expect(trial, !(traffic_candidates(&trial->traffic, term) & voters),
                  "a voter began an election of its own");
+    campaign_expect_no_election(trial, bystanders);
     campaign_expect_votes(trial, one, asked & voters, term);
     campaign_expect_votes(trial, other, voters & ~asked, term);
     write_and_read_at_rivals(trial, pair);

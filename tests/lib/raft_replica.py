@@ -89,6 +89,8 @@ STYLES = {
     "miss-copy": "a follower times out just before it reads an append that ends before its own log",
     "miss-batch": "a follower times out just before it reads its first append with more than ten entries",
     "miss-vote": "a candidate that was once paused sleeps for 1.2 s before it reads its first vote, and times out",
+    "hand-over": "once a follower has stopped answering, the leader lets another follower time out",
+    "resign": "once a follower has stopped answering, the leader skips some terms, and lets the others elect a successor",
     "beat-first": "a leader sends a heartbeat just before it answers its first vote request",
     "re-elect": "a leader begins another election after each put",
     "fast": "all timers are four times as fast",
@@ -98,6 +100,7 @@ STYLES = {
 }
 TICK_S = 0.1  # also the interval of heartbeats
 ELECTION_TICKS = 8, 11
+SILENT_TICKS = 6
 BATCH = 100
 
 
@@ -112,6 +115,7 @@ class Raft:
         self.journal = self.load() if keeps_state else None
         self.votes, self.ticks_left, self.has_heard = [], 0, False
         self.has_overtaken = self.was_paused = False
+        self.silent_ticks = {}  # for each follower that has answered this leader
         if "miss-vote" in styles:
             signal.signal(signal.SIGCONT, lambda *_: setattr(self, "was_paused", True))
         self.known_commit = 0  # in the style "slow-apply", self.commit follows it
@@ -174,6 +178,7 @@ class Raft:
             self.reset_timer()
             for other in self.others:
                 self.send_entries(other, is_empty="probe" in self.styles)
+            self.watch_followers()
         elif self.ticks_left <= 0 and self.has_heard:
             self.reset_timer()
         elif self.ticks_left <= 0 and "pre-vote" in self.styles:
@@ -181,6 +186,22 @@ class Raft:
             self.ask("pre_vote")
         elif self.ticks_left <= 0:
             self.stand()
+
+    def watch_followers(self):
+        """Ends this replica's leadership if the style "hand-over" or "resign" applies."""
+        self.silent_ticks = {follower: ticks + 1 for follower, ticks in self.silent_ticks.items()}
+        if max(self.silent_ticks.values(), default=0) < SILENT_TICKS:
+            return
+        if "hand-over" in self.styles:
+            self.send(min(self.silent_ticks, key=self.silent_ticks.get), "time_out")
+        elif "resign" in self.styles:
+            self.role, self.leader, self.term, self.voted_for = "follower", None, self.term + 5, None
+            self.ticks_left *= 3
+            self.save()
+        self.silent_ticks = {}
+
+    def on_time_out(self, _):
+        self.stand()
 
     def stand(self):
         self.role, self.term, self.voted_for = "candidate", self.term + 1, None if "no-own-vote" in self.bugs else self.me
@@ -288,6 +309,7 @@ class Raft:
         follower, index = message["src"], message["index"]
         if self.role != "leader" or not self.is_current(message, "old-replies"):
             return
+        self.silent_ticks[follower] = 0
         if not message["success"]:
             if "no-retry" not in self.bugs:
                 self.next[follower] = min(self.next[follower], max(index, 0) + 1)  # sent with the next heartbeat

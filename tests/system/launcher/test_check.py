@@ -132,14 +132,32 @@ def test_a_refusal_by_a_voter_that_was_a_candidate_twice_is_no_pass(state, scena
     assert {found["result"] for found in runs} - {"not_tested"} == {"broken"}, runs
 
 
+def changing_program(folder, first, later):
+    """Returns a program that runs the command `first` at the first start of each replica, and `later` from then on."""
+    folder.mkdir()
+    (folder / "start.sh").write_text(f'mkdir "{folder}/started-$2" && exec {first} "$@"; exec {later} "$@"')
+    return f"sh {folder}/start.sh"
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("bug, style", [("always-truncate", "miss-copy"), ("old-replies", "miss-batch"), ("forget-vote", "miss-vote")])
 def test_a_bug_does_not_pass_because_a_replica_times_out_before_the_decisive_message(state, tmp_path, bug, style):
     """Each replica has the style only at its first start, so a further attempt can find the bug."""
-    script = tmp_path / "late.sh"
-    script.write_text(f'mkdir "{tmp_path}/started-$2" && exec {replica(bug, style)} "$@"; exec {replica(bug)} "$@"')
-    found = check(state, f"sh {script}", FINDINGS[bug].scenario, "--keeps-state", "--timeout=1m")
+    program = changing_program(tmp_path / "late", replica(bug, style), replica(bug))
+    found = check(state, program, FINDINGS[bug].scenario, "--keeps-state", "--timeout=1m")
     assert found["result"] != "passed" and found["acknowledged"], found
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("bug, style", [("old-votes", "hand-over"), ("count-votes", "resign")])
+def test_an_unplanned_election_is_noticed_in_encoded_messages(state, tmp_path, bug, style):
+    """The election makes the bug harmless in the first attempt. A busy machine can hide the bug in other ways, so there are three runs."""
+    for number in range(3):
+        program = changing_program(tmp_path / str(number), replica(bug, f"encode,{style}"), replica(bug, "encode"))
+        found = check(state, program, FINDINGS[bug].scenario, "--keeps-state", "--timeout=1m")
+        if found["result"] == "broken":
+            break
+    assert found["result"] == "broken", found
 
 
 @pytest.mark.slow
