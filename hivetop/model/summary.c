@@ -281,10 +281,22 @@ static bool is_too_far(const struct model *model, const struct summary *summary,
     return false;
 }
 
+static bool lists_lost_drones(const struct node *leader)
+{
+    for (size_t i = 0; leader && i < leader->health.drone_count; i++) {
+        if (leader->health.drones[i].state == HIVE_DRONE_LOST)
+            return true;
+    }
+    return false;
+}
+
 /* Returns true if the leader has given the drone up. It soon stops listing such a drone, but does not list a
  * new one yet either. */
 static bool is_given_up(const struct summary *summary, const struct node *node)
 {
+    /* In a large cluster, a search for every healthy drone would be the main cost of a summary. */
+    if (node->health.ready && !summary->has_lost_drones)
+        return false;
     const struct hive_drone_health *drone = summary_drone(summary, node->address);
     if (drone)
         return drone->state == HIVE_DRONE_LOST;
@@ -486,6 +498,7 @@ void summary_of(const struct model *model, struct summary *summary)
         summary->queens_up = summary->queens_unseen = 0;
         count_voters(model, summary);
     }
+    summary->has_lost_drones = lists_lost_drones(summary->leader);
     for (size_t i = 0; i < model->node_count; i++) {
         add_slow_links(model, model->nodes[i], &summary->slow_links);
         if (model->nodes[i]->role == HIVE_ROLE_DRONE)

@@ -46,6 +46,8 @@ struct summary {
     int drones_unseen;
     /* See summary_is_up_elsewhere. */
     bool has_drones_elsewhere;
+    /* The leader's list of drones has one that is lost. */
+    bool has_lost_drones;
     /* Drones that are not healthy for the leader, or get no more tasks. */
     int doubted;
     int64_t running;
