@@ -130,6 +130,7 @@ def test_the_last_release_replays_a_recording_with_these_keys(state, open_termin
     terminal.press("V")
     confirm(terminal, "Time out")
     terminal.await_text(f"(?s)timed out by the user.*{follower_of(leader)} became leader of term {term + 1}")
+    terminal.await_leader_after(term)  # the event can arrive before the poll that records the new role
     terminal.press("q")
     terminal.await_prompt()
     arguments = ("--no-config", "--replay", recording, "--once")
