@@ -308,20 +308,27 @@ static void take_key(struct live *live, int key)
         app_switch(app, app->ui.request.text);
 }
 
+/* Handles the held keys that have turned out to be commands. */
+static void take_held_keys(struct live *live)
+{
+    for (int key; (key = word_release(&live->app->ui.word, hive_clock_monotonic_ms())) != KEYS_NONE;)
+        take_key(live, key);
+}
+
 /* Handles the waiting keys for up to KEYS_MS. Returns true if the time ran out, so more keys may be
  * waiting. */
 static bool take_keys(struct live *live)
 {
     int64_t until_ms = hive_clock_monotonic_ms() + KEYS_MS;
     for (int key; !live->is_over && (key = screen_key()) != KEYS_NONE;) {
-        if (!word_take_key(&live->app->ui.word, key, hive_clock_monotonic_ms()))
+        if (!word_take_key(&live->app->ui.word, key, hive_clock_monotonic_ms())) {
+            take_held_keys(live);
             take_key(live, key);
+        }
         if (hive_clock_monotonic_ms() >= until_ms)
             return true;
     }
-    int held = word_release(&live->app->ui.word, hive_clock_monotonic_ms());
-    if (held != KEYS_NONE)
-        take_key(live, held);
+    take_held_keys(live);
     return false;
 }
 
@@ -330,8 +337,11 @@ static bool take_keys(struct live *live)
 static void drop_last_word(struct word *word)
 {
     bool is_typing = word->key == 'y' || word->key == 'Y';
-    while (is_typing && word->state != WORD_NONE && screen_has_input(LAST_WORD_MS))
+    while (is_typing && word->state != WORD_NONE && screen_has_input(LAST_WORD_MS)) {
         is_typing = word_take_key(word, screen_key(), hive_clock_monotonic_ms());
+        if (word->state == WORD_ANSWER) /* no command can follow here, so the word may end in any way */
+            word->state = WORD_REFUSED;
+    }
 }
 
 static void wait_for_anything(struct live *live, int timeout_ms)
@@ -398,7 +408,7 @@ int app_run_live(struct app *app, const struct app_options *options, struct hive
             save_config(&live);
         else if (live.save_at_ms && save_ms < wait_ms)
             wait_ms = (int)save_ms;
-        if (app->ui.word.state == WORD_HELD && wait_ms > HELD_KEY_MS)
+        if (word_has_held_key(&app->ui.word) && wait_ms > HELD_KEY_MS)
             wait_ms = HELD_KEY_MS;
         wait_for_anything(&live, has_keys ? 0 : wait_ms);
         has_keys = take_keys(&live);

@@ -139,9 +139,8 @@ static unsigned pass_key(struct ui *ui, const struct model *model, int key)
         ui_set_status(ui, model, EVENT_INFO, "%s", screen->canceled);
     struct press press = {ui, model, ui->top->state, ui->top->text, key, 0};
     unsigned reactions = screen->key ? screen->key(&press) : REACTION_NONE;
-    bool is_write = key == 'E' && reactions & REACTION_ACT; /* that answer abbreviates no word */
-    if (reactions & REACTION_BACK && !is_write)
-        ui->word.state = WORD_POSSIBLE;
+    if (reactions & REACTION_BACK)
+        word_begin(&ui->word, key, screen->answers != NULL);
     return close_if_asked(ui, screen, reactions | (key == KEYS_ESCAPE ? REACTION_BACK : 0));
 }
 
@@ -153,7 +152,7 @@ unsigned input_key(struct ui *ui, const struct model *model, int key)
         return REACTION_REPAINT;
     bool is_habit = (key == 'y' || key == 'Y') && model->now_ms < ui->habit_until_ms;
     if (is_habit && ui->top->screen->kind == SCREEN_FULL) {
-        ui->word.state = WORD_POSSIBLE;
+        word_begin(&ui->word, key, true);
         return REACTION_NONE; /* nothing was asked, so it must not copy, or clear the result of the key */
     }
     ui->status.text[0] = '\0';

@@ -1,76 +1,96 @@
-/* Commands often follow an answer at once, as E or v follows y. So a key counts as a second letter only if a
- * usual answer begins with those two letters. If no third letter follows, as in y and e, that key acts
- * after a short wait. */
+/* Commands often follow an answer at once, as E or v follows y. So keys are ignored only if they spell a
+ * usual answer. A letter that may belong to one is held: it is dropped when the answer is complete, and it
+ * acts if another key or a pause comes first. A pause does not end the word, so that the s of a slow "yes"
+ * saves no file. */
 #include "ui/word.h"
 
+#include <assert.h>
 #include <ctype.h>
 #include <string.h>
+#include <strings.h>
 
 #include "terminal/keyboard.h"
+
+/* Enter may follow each answer, and also a single y or n. */
+static const char *const usual_answers[] = {
+    "y\r", "yes", "yes please", "yeah", "yep", "yup", "n\r", "no", "no thanks", "nope", "nah", "quit",
+};
 
 bool word_is_character(int key)
 {
     return key >= ' ' && key < KEYS_UP && key != KEYS_BACKSPACE;
 }
 
-static bool is_letter(int key)
+/* Returns true if a usual answer begins with the first `bytes` of the text, which may include its NUL. */
+static bool matches_answer(const char *text, size_t bytes)
 {
-    return isascii(key) && isalpha(key);
-}
-
-static bool begins_word(int first, int second)
-{
-    if (!is_letter(first) || !(is_letter(second) || second == KEYS_ENTER))
-        return false;
-    switch (tolower(first)) {
-    case 'y':
-        return strchr("aeu\r", tolower(second));
-    case 'n':
-        return strchr("aeo\r", tolower(second));
-    case 'q':
-        return tolower(second) == 'u';
-    default: /* any key closes a page; the user may then press it again, move or quit */
-        return second != first && !strchr("jkq", second);
+    for (size_t i = 0; i < sizeof usual_answers / sizeof *usual_answers; i++) {
+        if (strncasecmp(usual_answers[i], text, bytes) == 0)
+            return true;
     }
+    return false;
 }
 
-static bool continues_word(const struct word *word, int key)
+void word_begin(struct word *word, int key, bool was_asked)
 {
-    bool is_typing = word_is_character(key) || key == KEYS_ENTER || key == KEYS_BACKSPACE;
-    if (word->state == WORD_NONE || !is_typing)
+    bool may_begin_answer = was_asked ? isascii(key) : key == 'q' || key == 'Q';
+    if (!may_begin_answer)
+        return;
+    word->state = WORD_ANSWER;
+    memset(word->typed, 0, sizeof word->typed);
+    word->typed[0] = (char)key;
+    word->length = word->held_from = 1;
+}
+
+/* Adds the key to the answer. Returns false if the key is no part of a usual answer. */
+static bool extend_answer(struct word *word, int key, bool is_after_pause)
+{
+    bool is_complete = matches_answer(word->typed, word->length + 1);
+    if (is_complete && (key == KEYS_ENTER || is_after_pause))
+        return key == KEYS_ENTER;
+    if (!isascii(key))
         return false;
-    if (word->state == WORD_REFUSED)
-        return true;
-    if (word->state == WORD_RELEASED)
-        return word->key == 'e' && key == 's';
-    bool is_sudden_capital = is_letter(word->key) && islower(word->key) && is_letter(key) && isupper(key);
-    return !is_sudden_capital && (word->state != WORD_POSSIBLE || begins_word(word->key, key));
+    /* A capital belongs to a word only if the whole word is typed in capitals, without a pause. */
+    if (isupper(key) && (is_after_pause || strpbrk(word->typed, "abcdefghijklmnopqrstuvwxyz")))
+        return false;
+    assert(word->length + 1 < sizeof word->typed);
+    word->typed[word->length] = (char)key;
+    if (!matches_answer(word->typed, word->length + 1))
+        return false;
+    word->length++;
+    if (matches_answer(word->typed, word->length + 1))
+        word->held_from = word->length;
+    return true;
 }
 
 bool word_take_key(struct word *word, int key, int64_t now_ms)
 {
     if (key == KEYS_RESIZE)
         return false;
-    bool is_taken = now_ms - word->key_ms < WORD_PAUSE_MS && continues_word(word, key);
-    if (is_taken && key == word->key)
+    int64_t pause_ms = now_ms - word->key_ms;
+    bool ends_word = key == KEYS_ENTER || key == KEYS_BACKSPACE;
+    bool is_typing = word_is_character(key) || ends_word;
+    bool is_taken = word->state != WORD_NONE && is_typing && pause_ms < WORD_PAUSE_MS;
+    if (is_taken && word->state == WORD_ANSWER)
+        is_taken = extend_answer(word, key, pause_ms >= WORD_HOLD_MS);
+    else if (is_taken && key == word->key)
         return true; /* a user who tries a key again must not prolong the wait */
-    bool may_be_command = is_letter(key) && islower(key) && key != 'o'; /* "no" has no third letter */
-    bool is_erased = word->state == WORD_REFUSED && key == KEYS_BACKSPACE;
-    if (!is_taken || is_erased || key == KEYS_ENTER)
+    if (!is_taken || ends_word)
         word->state = WORD_NONE;
-    else if (word->state == WORD_POSSIBLE && may_be_command)
-        word->state = WORD_HELD;
-    else if (word->state != WORD_REFUSED)
-        word->state = WORD_BEGUN;
     word->key = key;
     word->key_ms = now_ms;
     return is_taken;
 }
 
+bool word_has_held_key(const struct word *word)
+{
+    return word->held_from < word->length;
+}
+
 int word_release(struct word *word, int64_t now_ms)
 {
-    if (word->state != WORD_HELD || now_ms - word->key_ms < WORD_HOLD_MS)
+    bool may_continue = word->state == WORD_ANSWER && now_ms - word->key_ms < WORD_HOLD_MS;
+    if (may_continue || !word_has_held_key(word))
         return KEYS_NONE;
-    word->state = WORD_RELEASED;
-    return word->key;
+    return word->typed[word->held_from++];
 }

@@ -94,12 +94,30 @@ def test_a_harmless_fault_is_named_but_scripts_find_the_cluster_well(state, open
         assert "X" in player.follow_advice()
 
 
+def press_at_pace(terminal, gap_s, *keys):
+    """Lets tmux time the keys, since the start of another client can take longer than a pause between words."""
+    terminal.tmux(*(word for key in keys for word in ("send-keys", key, ";", "run-shell", "-d", str(gap_s), ";")))
+
+
+@pytest.mark.parametrize("gap_s", [0.5, 1.5])
+def test_commands_act_after_a_dialog(state, open_terminal, gap_s):
+    terminal = start(state, open_terminal, drones=0).terminal
+    terminal.press(":", "q2", "Enter", "?")
+    terminal.await_text("Terminate|SIGTERM")
+    press_at_pace(terminal, gap_s, "E", "K")
+    terminal.await_text("Kill q2")
+    press_at_pace(terminal, gap_s, "N", "|")
+    terminal.await_text(r"Yes \(y\)")
+    press_at_pace(terminal, gap_s, "Y", "E", "X")
+    terminal.await_text("x=1")
+    terminal.await_text("WELL")
+
+
 def test_a_typed_yes_only_answers(state, open_terminal):
     terminal = start(state, open_terminal, drones=1).terminal
     terminal.press(":", "q2", "Enter", "K")
     terminal.await_text("Kill q2")
-    # tmux times the keys, since the start of another client can take longer than a pause between words.
-    terminal.tmux(*(word for key in ("Y", "E", "S", "Enter") for word in ("send-keys", key, ";", "run-shell", "-d", "0.5", ";")))
+    press_at_pace(terminal, 0.2, "Y", "E", "S", "Enter")
     await_(lambda: not state.node("q2")["pid"], "q2 is killed")
     terminal.press("I")
     screen = terminal.await_text("sorted by").string

@@ -1,15 +1,27 @@
-/* Words that are typed into dialogs, one letter after the other. None of their letters may act as a
- * command. */
+/* Words that are typed into dialogs, one letter after the other. No letter of a usual answer may act as a
+ * command, and no command after a dialog may be lost. */
 #include <ctype.h>
 
 #include "unit/hivetop/fixture.h"
+
+static unsigned press_held_keys(struct scene *scene, int64_t now_ms)
+{
+    unsigned reactions = REACTION_NONE;
+    for (int key; (key = word_release(&scene->ui.word, now_ms)) != KEYS_NONE;)
+        reactions |= press_key(scene, key);
+    return reactions;
+}
 
 static unsigned type_at(struct scene *scene, const char *keys, int gap_ms)
 {
     unsigned reactions = REACTION_NONE;
     for (; *keys; keys++) {
-        if (!word_take_key(&scene->ui.word, *keys, scene->ui.word.key_ms + gap_ms))
-            reactions |= press_key(scene, *keys);
+        int64_t now_ms = scene->ui.word.key_ms + gap_ms;
+        reactions |= press_held_keys(scene, now_ms);
+        if (word_take_key(&scene->ui.word, *keys, now_ms))
+            continue;
+        reactions |= press_held_keys(scene, now_ms);
+        reactions |= press_key(scene, *keys);
     }
     return reactions;
 }
@@ -50,7 +62,7 @@ TEST(yes_and_no_answer_a_question_and_do_nothing_else)
     static const char *const words[] = {"y", "yes", "yeah", "yes please", "n", "no", "nope", "quit"};
     for (const char *key = "KTPR|XVLD"; *key; key++) {
         for (size_t i = 0; i < 3 * LENGTH(words); i++) {
-            for (int gap_ms = 60; gap_ms < 2000; gap_ms *= 5) {
+            for (int gap_ms = 60; gap_ms < 800; gap_ms += 240) {
                 open_dialog(scene, *key);
                 enum action_kind asked = scene->ui.request.action.kind;
                 unsigned reactions = type_word(scene, words[i / 3], (int)(i % 3), gap_ms);
@@ -63,10 +75,9 @@ TEST(yes_and_no_answer_a_question_and_do_nothing_else)
     }
 }
 
-TEST(a_generated_word_does_nothing_in_any_dialog)
+TEST(a_generated_word_does_nothing_in_an_open_question_or_menu)
 {
-    static const int keys[] = {'K', 'T', 'P', 'R', '|', 'X', 'V', 'L',
-                               'D', 'F', 'A', 'C', 'q', 'c', '?', KEYS_F1 + 8};
+    static const int keys[] = {'K', 'T', 'P', 'R', '|', 'X', 'V', 'L', 'D', 'F', 'A', 'C', 'q', KEYS_F1 + 8};
     static const char firsts[] = "abcefhilmoprstuvwxz"; /* the others are keys of some dialog */
     unsigned seed = 1;
     for (size_t i = 0; i < 300 * LENGTH(keys); i++) {
@@ -74,10 +85,7 @@ TEST(a_generated_word_does_nothing_in_any_dialog)
         for (int at = 1, length = 1 + rand_r(&seed) % 10; at < length; at += word[at] != word[0])
             word[at] = (char)('a' + rand_r(&seed) % 26);
         open_dialog(scene, keys[i % LENGTH(keys)]);
-        bool is_page = mode_of(scene) == IN_HELP || mode_of(scene) == IN_CHECKS;
-        if (is_page && word[1] && strchr("jkq", word[1]))
-            continue; /* these stay commands after the key that closes a page */
-        const struct screen *wanted = is_page ? &overview_screen : scene->ui.top->screen;
+        const struct screen *wanted = scene->ui.top->screen;
         if (type_word(scene, word, rand_r(&seed) % 3, 50 + rand_r(&seed) % 900) ||
             scene->ui.top->screen != wanted)
             fail_msg("\"%s\" has acted after the key %d", word, keys[i % LENGTH(keys)]);
@@ -130,18 +138,96 @@ TEST(commands_still_follow_an_answer_at_once)
     assert_ptr_equal(scene->ui.top->screen, &events_screen);
 }
 
-TEST(a_single_command_after_a_dialog_is_not_lost)
+TEST(a_slow_yes_saves_no_file)
 {
-    static const char *const cases[] = {"Kye", "Kyee", "Kne", "cce", "ccr", "hht", "?xv"};
-    struct word *word = &scene->ui.word;
-    for (size_t i = 0; i < LENGTH(cases); i++) {
-        open_dialog(scene, cases[i][0]);
-        type(scene, cases[i] + 1);
-        assert_int_equal(word_release(word, word->key_ms + 500), KEYS_NONE);
-        assert_int_equal(word_release(word, word->key_ms + 1000), cases[i][2]);
-        assert_int_equal(word_release(word, word->key_ms + 1000), KEYS_NONE);
-        assert_false(word_take_key(word, 'j', word->key_ms + 1100));
+    for (int gap_ms = 800; gap_ms < 2000; gap_ms += 100) {
+        open_dialog(scene, 'K');
+        assert_int_equal(type_word(scene, "yes", 0, gap_ms), REACTION_ACT);
+        assert_int_equal(mode_of(scene), NO_OVERLAY);
     }
+}
+
+/* Appends the keys that are released at this time to `acted`. */
+static void collect_held_keys(struct word *word, int64_t now_ms, char *acted)
+{
+    for (int key; (key = word_release(word, now_ms)) != KEYS_NONE;)
+        acted[strlen(acted)] = (char)key;
+}
+
+/* Opens a dialog with the first key of `dialog`, closes it with the others, and then types `keys`. Fails
+ * unless exactly the keys `wanted` have acted 800 ms later. */
+static void expect_commands(struct scene *scene, const char *dialog, const char *keys, int gap_ms,
+                            const char *wanted)
+{
+    struct word *word = &scene->ui.word;
+    char acted[32] = "";
+    open_dialog(scene, dialog[0]);
+    type(scene, dialog + 1);
+    assert_int_equal(mode_of(scene), NO_OVERLAY);
+    int64_t now_ms = word->key_ms;
+    for (const char *key = keys; *key; key++) {
+        now_ms += gap_ms;
+        collect_held_keys(word, now_ms, acted);
+        if (word_take_key(word, *key, now_ms))
+            continue;
+        collect_held_keys(word, now_ms, acted);
+        acted[strlen(acted)] = *key;
+    }
+    collect_held_keys(word, now_ms + 800, acted);
+    if (strcmp(acted, wanted) != 0)
+        fail_msg("after \"%s\", \"%s\" at %d ms acts as \"%s\"", dialog, keys, gap_ms, acted);
+}
+
+/* Returns true if the key that closes the dialog and the first of `keys` spell a usual answer. */
+static bool spells_answer(const char *dialog, const char *keys)
+{
+    static const char *const answers[] = {"quit", "y\r", "yes", "yeah", "yep", "yup", "n\r", "no", "nah"};
+    bool is_page = strchr("?c", dialog[0]);
+    for (size_t i = 0; i < (is_page ? 1 : LENGTH(answers)); i++) {
+        if (answers[i][0] == tolower(dialog[strlen(dialog) - 1]) &&
+            strncasecmp(answers[i] + 1, keys, strlen(answers[i] + 1)) == 0)
+            return true;
+    }
+    return false;
+}
+
+TEST(generated_commands_after_a_dialog_all_act_in_order)
+{
+    static const char *const dialogs[] = {"Ky",  "KY", "Kn", "KN", "Kq", "K\r", "K\033", "|Y", "Fq", "F\033",
+                                          "A\r", "qn", "?E", "?y", "?n", "?q",  "??",    "cc", "cY", "c\r"};
+    static const char likely[] = "eeEEaAuUiIsSoOpPtThHyYKX \r";
+    unsigned seed = 1;
+    for (size_t i = 0; i < 1000 * LENGTH(dialogs); i++) {
+        char keys[8] = "";
+        for (int at = rand_r(&seed) % 6; at >= 0; at--) {
+            keys[at] = likely[(size_t)rand_r(&seed) % strlen(likely)];
+            if (rand_r(&seed) % 4 == 0)
+                keys[at] = (char)(' ' + rand_r(&seed) % 95);
+        }
+        const char *dialog = dialogs[i % LENGTH(dialogs)];
+        if (!spells_answer(dialog, keys))
+            expect_commands(scene, dialog, keys, 20 + rand_r(&seed) % 2200, keys);
+    }
+}
+
+TEST(only_the_answer_itself_is_ignored)
+{
+    expect_commands(scene, "Ky", "esev", 150, "ev");
+    expect_commands(scene, "KY", "ESEX", 150, "EX");
+    expect_commands(scene, "Ky", "es\r\r", 150, "\r");
+    expect_commands(scene, "Kn", "opj", 150, "pj");
+    expect_commands(scene, "?q", "uit\rt", 150, "t");
+    expect_commands(scene, "Ky", "ES", 150, "ES");
+}
+
+TEST(a_pause_makes_a_command_of_a_capital_and_of_a_key_after_the_answer)
+{
+    expect_commands(scene, "KY", "ES", 799, "");
+    expect_commands(scene, "KY", "ES", 800, "ES");
+    expect_commands(scene, "KN", "O", 800, "O");
+    expect_commands(scene, "Kno", "pe", 799, "");
+    expect_commands(scene, "Kno", "pe", 800, "pe");
+    expect_commands(scene, "Kyes", "\r", 1500, "");
 }
 
 TEST(no_letter_of_an_answer_acts_later)
