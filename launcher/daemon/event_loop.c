@@ -45,6 +45,8 @@ struct event_loop {
     struct signal_queue signals;
     /* Standard output, if another program reads it (also a socket); -1: none does. */
     int pipe;
+    /* The stop has begun because the reader of `pipe` has ended. */
+    bool is_stopped_by_pipe;
     enum hive_hangup hangup;
     struct startup startup;
     struct console console;
@@ -153,6 +155,13 @@ static void take_children(struct event_loop *loop)
     }
 }
 
+/* Records the signal, and returns true if it is the user's second request to stop. A closed output is no
+ * first request: the same Ctrl-C may have ended the reader, and the user cannot see that a stop has begun. */
+static bool record_request(const struct event_loop *loop, const struct queued_signal *taken)
+{
+    return record_end_signal(taken, loop->nodes.is_ending && !loop->is_stopped_by_pipe);
+}
+
 static void take_signals(struct event_loop *loop)
 {
     struct queued_signal taken;
@@ -166,7 +175,7 @@ static void take_signals(struct event_loop *loop)
             if (loop->config->detach)
                 detach_reopen_log(loop->config->detach);
             nodes_reopen_logs(&loop->nodes);
-        } else if (record_end_signal(&taken, loop->nodes.is_ending) || !loop->nodes.is_ending) {
+        } else if (record_request(loop, &taken) || !loop->nodes.is_ending) {
             nodes_end(&loop->nodes);
         }
     }
@@ -246,7 +255,8 @@ static void wait_for_events(struct event_loop *loop, int64_t due_ms)
         nodes_end(&loop->nodes);
     if (descriptors[3].revents) {
         loop->pipe = -1;
-        if (!loop->nodes.is_ending)
+        loop->is_stopped_by_pipe = !loop->nodes.is_ending;
+        if (loop->is_stopped_by_pipe)
             nodes_end(&loop->nodes);
     }
     if (descriptors[4].revents && !loop->nodes.is_ending)

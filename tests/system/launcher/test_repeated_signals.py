@@ -147,6 +147,31 @@ def test_sigterm_to_process_1_and_its_child_lets_the_save_end(start_cluster, tmp
     assert (tmp_path / "saved").exists()
 
 
+# ---- a closed output ----
+
+
+@pytest.mark.parametrize("wrapper", [(), TIMEOUT, pytest.param(SUDO, marks=pytest.mark.needs("root"))], ids=["alone", "timeout", "sudo"])
+def test_one_ctrl_c_on_a_pipeline_lets_the_save_end(shop, begin, wrapper):
+    need_success(*wrapper, "true")
+    session = start_shop(shop, begin, ("sh", "-c", 'trap : INT; "$@" 2>&1 | tee /dev/null', "sh", *wrapper))
+    session.press_ctrl_c()
+    assert has_saved_by_its_end(shop, session)
+
+
+@pytest.mark.parametrize("requests", [1, 2])
+@pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM])
+def test_a_closed_output_is_no_request(shop, begin, number, requests):
+    pipeline = f'"$@" 2>&1 | sh -c \'echo $$ > {shop.folder}/reader; exec cat\''
+    session = start_shop(shop, begin, ("sh", "-c", pipeline, "sh"), save_s=4 if requests == 1 else 600)
+    launcher = shop.state.ledger("shop")["launcher"]["pid"]
+    os.kill(int((shop.folder / "reader").read_text()), signal.SIGKILL)
+    shop.await_save()
+    for _ in range(requests):
+        pause_between_requests()
+        send_and_await(launcher, number)
+    assert has_saved_by_its_end(shop, session) == (requests == 1)
+
+
 # ---- each process that knows a second request ----
 
 
