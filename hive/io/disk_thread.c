@@ -43,10 +43,10 @@ struct log_writer {
     uv_sem_t start;
     uv_async_t finished;
     atomic_bool is_finished;
-    /* The running write. These fields belong to the thread meanwhile. */
+    /* The running job, which either writes or settles. These fields belong to the thread meanwhile. */
     struct hive_buffer written;
     uint64_t written_write, written_ns;
-    bool is_running, is_writing, is_settling, has_failed;
+    bool is_running, is_writing, has_failed;
     struct hive_error error;
     bool is_closing;
     /* Set to end the thread. */
@@ -95,13 +95,13 @@ static void run(void *context)
         if (writer->must_end)
             return;
         uint64_t began_ns = uv_hrtime();
-        bool must_look = !writer->is_settling && began_ns - looked_ns >= LOOK_NS;
+        bool must_look = writer->is_writing && began_ns - looked_ns >= LOOK_NS;
         if (writer->is_writing)
             check(writer,
                   store_write(writer->store, writer->written.data, writer->written.size, &writer->error));
         writer->written_ns = uv_hrtime() - began_ns;
         writer->used_bytes += (int64_t)writer->written.size;
-        if (writer->is_settling) {
+        if (!writer->is_writing) {
             check(writer, store_settle(writer->store, &writer->error));
             look_up_space(writer); /* finish_write must know whether to look again later */
         } else if (is_space_outdated(writer)) {
@@ -165,13 +165,15 @@ static void finish_write(uv_async_t *finished)
         double seconds = (double)writer->written_ns / 1e9;
         count_time(&writer->times, seconds);
         writer->recent_s += (seconds - writer->recent_s) / RECENT_WRITES;
+    } else {
+        writer->must_settle = false; /* also if the timer has expired again, or writes could wait forever */
     }
     hive_buffer_clear(&writer->written);
     if (writer->written.capacity > KEPT_BYTES)
         hive_buffer_finish(&writer->written);
     if (!writer->is_closing)
         settle_within(writer, was_write || writer->is_nearly_full ? SETTLE_MS : IDLE_LOOK_MS);
-    if (was_write && !writer->is_closing)
+    if ((was_write || writer->has_records) && !writer->is_closing)
         writer->durable(writer->context, writer->written_write);
     log_writer_flush(writer);
 }
@@ -221,13 +223,15 @@ void log_writer_flush(struct log_writer *writer)
         hive_buffer_clear(&writer->records);
         return;
     }
-    struct hive_buffer records = writer->records;
-    writer->records = writer->written; /* reuses its memory */
-    writer->written = records;
-    writer->written_write = writer->write;
-    writer->is_writing = writer->has_records;
-    writer->is_settling = writer->must_settle;
-    writer->has_records = writer->must_settle = false;
+    /* Settling takes a sync of its own. It runs alone, so that the end of each sync is reported. */
+    writer->is_writing = !writer->must_settle;
+    if (writer->is_writing) {
+        struct hive_buffer records = writer->records;
+        writer->records = writer->written; /* reuses its memory */
+        writer->written = records;
+        writer->written_write = writer->write;
+        writer->has_records = false;
+    }
     writer->is_running = true;
     uv_sem_post(&writer->start);
 }

@@ -22,7 +22,8 @@ struct sync_times {
     double sum_s;
 };
 
-/* All writes up to number `write` of the Raft core are durable. */
+/* All writes up to number `write` of the Raft core are durable. If the next write has had to wait for
+ * another sync, the end of that sync repeats the last number, to show that the disk works. */
 typedef void log_writer_durable(void *context, uint64_t write);
 
 /* Never returns NULL. `store` must outlive the writer. */

@@ -169,7 +169,7 @@ struct queen {
     /* When the first of the writes arrived that were not proposed yet; 0: there are none. */
     int64_t received_us;
     uint64_t last_write;
-    /* Monotonic: the time since which the disk has completed no write, although some are
+    /* Monotonic: the time since which the disk has completed no sync, although writes are
      * pending; -1: none are pending. */
     int64_t unsynced_since_ms;
     bool is_disk_full;

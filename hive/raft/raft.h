@@ -441,8 +441,8 @@ struct raft_config {
     size_t batch_entries, batch_bytes;
     /* AppendEntries with entries sent to a peer before it replies, >= 1. */
     size_t inflight_appends;
-    /* If a disk completes no write for this time, its server steps down, and does not become a candidate; 0:
-     * never. */
+    /* If a disk completes no sync for this time while a write waits, its server steps down, and does not
+     * become a candidate; 0: never. RAFT_EVENT_DURABLE reports a sync, also if it repeats a number. */
     int64_t disk_stall_ms;
     /* Both true except in tests. */
     bool pre_vote, check_quorum;

@@ -31,7 +31,7 @@ void raft_truncate(struct raft *raft, raft_index from);
 /* The write number that this step's changes to the disk will get. */
 uint64_t raft_this_write(const struct raft *raft);
 
-/* True if the disk has completed no write for disk_stall_ms. */
+/* True if the disk has completed no sync for disk_stall_ms, although a write waits. */
 bool raft_disk_is_stalled(const struct raft *raft);
 
 #endif

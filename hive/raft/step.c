@@ -71,10 +71,10 @@ static void on_durable(struct raft *raft, uint64_t write)
 {
     assert(write <= raft->last_write);
     uint64_t durable_before = raft->durable_write;
+    raft->disk_waiting_since_ms = raft->now_ms; /* each finished sync shows that the disk works */
     if (write <= durable_before)
         return;
     raft->durable_write = write;
-    raft->disk_waiting_since_ms = raft->now_ms;
     raft_log_set_durable(&raft->log, write);
     if (raft->role == RAFT_LEADER)
         raft_replication_commit(raft);

@@ -987,7 +987,7 @@ void replica_tick(struct replica *replica, int64_t now_ms)
 
 void replica_durable(struct replica *replica, int64_t now_ms, uint64_t write)
 {
-    if (write <= replica->durable_write)
+    if (write < replica->durable_write)
         return;
     replica->now_ms = now_ms;
     replica->durable_write = write;

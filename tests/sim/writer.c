@@ -15,6 +15,8 @@ struct log_writer {
     struct hive_buffer gathered, writing;
     /* Number of the last write in each buffer; 0: the buffer is empty. */
     uint64_t gathered_write, writing_write;
+    /* Number of the last write that was reported as durable. */
+    uint64_t durable_write;
     bool is_closing;
 };
 
@@ -76,6 +78,9 @@ static void done(struct world *world, unsigned number, uint64_t unused, void *ar
         return;
     }
     hive_buffer_clear(&writer->writing);
+    if (settles && !writer->is_closing) /* this report of progress must make nothing durable */
+        writer->durable(writer->context, writer->durable_write);
+    writer->durable_write = write;
     checks_durable(node, write);
     if (!writer->is_closing)
         writer->durable(writer->context, write);

@@ -62,7 +62,7 @@ def test_a_bad_disk_is_named(start_cluster, tmp_path, disk, name):
     cluster.await_leader()
 
     def is_named():
-        queen.call("PUT", "/kv/a", b"1")  # it can fail: two such syncs take almost as long as a leader waits for its disk
+        queen.call("PUT", "/kv/a", b"1")
         return name in warnings(queen)
 
     await_(is_named, f"{name} is a warning")

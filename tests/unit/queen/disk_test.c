@@ -128,6 +128,40 @@ TEST(closing_writes_what_was_not_flushed)
     expect_entries_on_disk(1);
 }
 
+/* ---- a slow disk ---- */
+
+static atomic_size_t finished_syncs;
+
+static int sync_slowly(const struct disk *disk, int file)
+{
+    (void)disk;
+    (void)file;
+    usleep(600000);
+    finished_syncs++;
+    return 0;
+}
+
+/* Adds another entry after each report, so that a write always waits when the log's end is to be synced. */
+static void keep_writing(void *context, uint64_t write)
+{
+    on_durable(context, write);
+    assert_int_equal(finished_syncs, report_count);
+    add_entry(report_count + 1);
+}
+
+TEST(each_sync_is_reported_while_a_write_waits)
+{
+    log_writer_close(writer);
+    test.disk.sync = sync_slowly;
+    writer = log_writer_open(&test_loop, test.store, keep_writing, &test);
+    add_entry(1);
+    log_writer_flush(writer);
+    LOOP_UNTIL(report_count > 1 && reported[report_count - 1] == reported[report_count - 2]);
+    size_t next = report_count;
+    LOOP_UNTIL(report_count > next);
+    assert_int_equal(reported[next], next + 1);
+}
+
 /* ---- a disk that fails ---- */
 
 static int fail_to_sync(const struct disk *disk, int file)

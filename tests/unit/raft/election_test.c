@@ -299,6 +299,25 @@ TEST(a_slow_disk_has_not_stalled)
     assert_int_equal(leader(), slow);
 }
 
+TEST(rule_14_a_sync_that_completes_no_write_shows_that_the_disk_works)
+{
+    for (int sync_ms = 100; sync_ms < 1500; sync_ms += 100) {
+        begin_timed(3, (uint64_t)sync_ms, 1500);
+        raft_id slow = leader();
+        run(100);
+        hold_disk(slow);
+        propose(slow);
+        run(sync_ms);
+        struct raft_event synced = {.type = RAFT_EVENT_DURABLE, .write = node(slow)->disk.durable_write};
+        raft_network_step(network, slow, synced);
+        run(1450);
+        assert_int_equal(role_of(slow), RAFT_LEADER);
+        assert_true(durable_of(slow) < last_of(slow));
+        run(150);
+        assert_int_not_equal(role_of(slow), RAFT_LEADER);
+    }
+}
+
 /* A disk should be faster than the election timeout. If it is not, this must only delay the election. */
 TEST(a_candidate_waits_for_its_disk_instead_of_starting_over)
 {
