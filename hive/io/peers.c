@@ -436,7 +436,9 @@ static void on_piece_taken(enum queen_outcome outcome, const struct snapshot_pie
 
 static void take_piece_reply(struct peers *peers, struct peer *peer, const struct wire_message *message);
 
-/* The peer has rejected a request: it belongs to another cluster, has halted, or its disk is too slow. */
+/* Handles a request that the peer has rejected: its disk is too slow, its program lags, it cannot read an
+ * entry, or it has halted. The Raft core is not informed, as if the reply had been lost. A peer with a slow
+ * disk still has the entries, and the core checks that before it sends them again (raft/replication.c). */
 static void take_refusal(struct peers *peers, struct peer *peer, const struct wire_message *message)
 {
     if (message->raft.context >= PIECE_CONTEXT) {
@@ -449,7 +451,6 @@ static void take_refusal(struct peers *peers, struct peer *peer, const struct wi
         hive_log_warning("peer refuses messages", LOG_S("peer", peer->address),
                          LOG_S("advice", "'hive status' and the log of that queen say why"));
     peer->refusal_log_ms = now_ms + REFUSAL_PAUSE_MS;
-    peers->config.owner->unreachable(peers->config.context, peer->id);
 }
 
 static bool take_reply(struct peers *peers, struct connection *connection, struct wire_message *message)

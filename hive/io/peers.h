@@ -39,7 +39,7 @@ struct peers_owner {
                   void *done_context);
     /* The reply to a request of this queen, valid during the call. */
     void (*reply)(void *context, const struct raft_message *reply);
-    /* Messages to the peer were lost, or it has rejected them. */
+    /* Messages to the peer were lost, or the transfer of a snapshot has failed. */
     void (*unreachable)(void *context, raft_id peer);
     void (*leader_ended)(void *context, raft_id leader);
     /* Returns replica_group or replica_likely_group. Unlike the others, it may be called at any time. */

@@ -312,14 +312,6 @@ void raft_progress_lost(struct raft_progress *progress)
     forget_inflight(progress);
 }
 
-void raft_progress_failed(struct raft_progress *progress, raft_index last)
-{
-    bool may_be_writing = progress->acknowledged && count_inflight(progress) > 0;
-    if (may_be_writing && progress->repeat_until <= progress->match)
-        progress->repeat_until = last;
-    raft_progress_lost(progress);
-}
-
 /* ---- catching up ---- */
 
 void raft_catch_up_restart(const struct raft *raft, struct raft_peer *peer)

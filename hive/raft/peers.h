@@ -80,11 +80,6 @@ bool raft_progress_is_overdue(const struct raft_progress *progress, int64_t sinc
 /* What was in flight is lost. */
 void raft_progress_lost(struct raft_progress *progress);
 
-/* Like raft_progress_lost, for a failure that the transport has reported. `last` is the leader's last entry.
- * A peer also fails a request if its disk takes too long, but it goes on writing the entries. It can
- * acknowledge a repetition only if that has no new entries to wait for, so repetitions end at `last`. */
-void raft_progress_failed(struct raft_progress *progress, raft_index last);
-
 /* ---- catching up (§4.2.1) ---- */
 
 /* New members catch up in rounds: each one ends when the peer has what the leader's log had at its start. */

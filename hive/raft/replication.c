@@ -118,11 +118,7 @@ static void send_entries(struct raft *raft, struct raft_peer *peer)
     bool known = raft_log_term(&raft->log, progress->next - 1, &prev_term);
     assert(first && known);
 
-    raft_index last = raft_log_last(&raft->log);
-    assert(progress->repeat_until <= last);
-    if (progress->next <= progress->repeat_until)
-        last = progress->repeat_until;
-    size_t count = 0, bytes = 0, available = (size_t)(last - progress->next + 1);
+    size_t count = 0, bytes = 0, available = (size_t)(raft_log_last(&raft->log) - progress->next + 1);
     while (count < available && count < raft->config.batch_entries &&
            (count == 0 || bytes + first[count].bytes <= raft->config.batch_bytes))
         bytes += first[count++].bytes;
@@ -172,7 +168,6 @@ void raft_replication_send(struct raft *raft)
 void raft_replication_notify_removed(struct raft *raft, struct raft_peer *peer)
 {
     peer->progress.next = peer->progress.match + 1;
-    peer->progress.repeat_until = 0; /* this is the last message, so it must reach the removal */
     if (peer->progress.next > raft_log_last(&raft->log))
         raft_replication_heartbeat(raft);
     else if (!needs_snapshot(raft, peer))
@@ -272,7 +267,7 @@ void raft_replication_on_unreachable(struct raft *raft, raft_id id)
 {
     struct raft_peer *peer = raft_peers_find(raft, id);
     if (raft->role == RAFT_LEADER && peer)
-        raft_progress_failed(&peer->progress, raft_log_last(&raft->log));
+        raft_progress_lost(&peer->progress);
 }
 
 /* ---- the follower ---- */

@@ -21,8 +21,6 @@ struct raft_progress {
     uint64_t forgotten;
     /* When the last message was sent that is not a heartbeat. */
     int64_t sent_ms;
-    /* A message that repeats entries up to this index has no later ones; see raft_progress_failed. */
-    raft_index repeat_until;
     /* It did not reply: it gets only heartbeats until it does. */
     bool silent;
     /* Its last reply in this term; at first: the start of the leadership. */

@@ -13,12 +13,33 @@ SOURCE = r"""
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <sys/statvfs.h>
+#include <time.h>
 #include <unistd.h>
+
+/* Returns the number in the file that this variable names, or -1. */
+static long long read_setting(const char *variable)
+{
+    long long number = -1;
+    FILE *file = getenv(variable) ? fopen(getenv(variable), "re") : NULL;
+    if (file && fscanf(file, "%lld", &number) != 1)
+        number = -1;
+    if (file)
+        fclose(file);
+    return number;
+}
+
+static long long now_us(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return now.tv_sec * 1000000LL + now.tv_nsec / 1000;
+}
 
 int fdatasync(int file)
 {
     int (*real)(int) = (int (*)(int))dlsym(RTLD_NEXT, "fdatasync");
-    usleep(1000 * atoi(getenv("SYNC_TAKES_MS")));
+    for (long long began_us = now_us(); now_us() - began_us < 1000 * read_setting("SYNC_MS");)
+        usleep(5000);
     return real(file);
 }
 
@@ -49,12 +70,9 @@ int fsync(int file)
 
 static void set_free(struct statvfs *space)
 {
-    long long free_mb = -1;
-    FILE *file = getenv("FREE_MB") ? fopen(getenv("FREE_MB"), "re") : NULL;
-    if (file && fscanf(file, "%lld", &free_mb) == 1)
+    long long free_mb = read_setting("FREE_MB");
+    if (free_mb >= 0)
         space->f_bavail = free_mb * 1024 * 1024 / space->f_frsize;
-    if (file)
-        fclose(file);
 }
 
 int statvfs(const char *path, struct statvfs *space)
@@ -75,17 +93,29 @@ int fstatvfs(int file, struct statvfs *space)
 """
 
 
+def _write_setting(file, number):
+    with open(file + ".new", "w", encoding="ascii") as setting:
+        setting.write(str(number))
+    os.replace(file + ".new", file)  # an empty file would mean the real disk
+
+
+def set_sync_time(directory, sync_ms):
+    """Changes how long the syncs of this disk take, also one that has begun. Returns the file with that setting."""
+    file = os.path.join(str(directory), "sync_ms")
+    _write_setting(file, sync_ms)
+    return file
+
+
 def bad_disk(directory, sync_ms=0, free_mb=None, is_remote=False, rmdir_ms=0):
     """Environment variables that give a program this disk. `directory` is for the library, and for the file `free_mb`, which can
     be changed later."""
     library = build_library(directory, "bad_disk", SOURCE)
     file = os.path.join(str(directory), "free_mb")
     if free_mb is not None:
-        with open(file + ".new", "w", encoding="ascii") as free:
-            free.write(str(free_mb))
-        os.replace(file + ".new", file)  # an empty file would mean the space of the real disk
+        _write_setting(file, free_mb)
+    sync_file = set_sync_time(directory, sync_ms)
     remote = {"IS_REMOTE": "1"} if is_remote else {}
     # AddressSanitizer wants to be the first library, but works without that.
     sanitizer = {"ASAN_OPTIONS": "verify_asan_link_order=0"}
-    return {"LD_PRELOAD": library, "SYNC_TAKES_MS": str(sync_ms), "RMDIR_TAKES_MS": str(rmdir_ms), "FREE_MB": file,
+    return {"LD_PRELOAD": library, "SYNC_MS": sync_file, "RMDIR_TAKES_MS": str(rmdir_ms), "FREE_MB": file,
             **remote, **sanitizer}  # fmt: skip

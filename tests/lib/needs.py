@@ -27,7 +27,7 @@ GROUPS = {
     "kubernetes": "kubectl kube-apiserver",
     "lint": "git clang-format clang-tidy flake8 mypy shellcheck",
     "monitoring": "promtool",
-    "networks": "ip tc nft ssh ssh-keygen sshd",
+    "networks": "ip ss tc nft ssh ssh-keygen sshd",
     "openapi": "openapi-spec-validator",
     "packages": "dh dpkg-buildpackage lintian",
     "patroni": "patroni",

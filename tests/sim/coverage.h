@@ -48,6 +48,7 @@
     X(LASTING_LEADERS, "leaders that stayed in office under lasting faults", 1000)                           \
     X(LEADERS_OF_FAULTY, "… without a healthy majority", 50)                                                 \
     X(LASTING_COMMITS, "whole logs applied under lasting faults", 2000)                                      \
+    X(HUNG_DISKS, "followers that got entries while their disk hung", 500)                                   \
     X(SLOW_BATCHES, "batches that slow followers acknowledged", 2000)                                        \
     X(SLOW_SEARCHES, "… after entries that conflict", 5)                                                     \
     X(SLOW_SNAPSHOTS, "… after a snapshot", 10)                                                              \

@@ -149,6 +149,10 @@ static void send_packet(struct world *world, struct packet *packet)
 {
     world->coverage.counts[COVER_PACKETS]++;
     world->requests[packet->from][packet->to] += !is_reply(&packet->message);
+    const struct node *receiver = &world->nodes[packet->to];
+    if (packet->message.type == RAFT_APPEND_ENTRIES && receiver->state == NODE_UP)
+        entry_traffic_add(&world->entry_traffic[packet->from][packet->to], &packet->message.append_entries,
+                          replica_raft(receiver->replica));
     trace_message(world, packet, "leaves");
     if (!network_passes(world, packet->from, packet->to)) {
         world->coverage.counts[COVER_PACKETS_LOST]++;
@@ -235,16 +239,10 @@ static void on_replied(enum queen_outcome outcome, const struct raft_message *re
 {
     struct rpc *rpc = context;
     struct node *node = rpc->node;
-    struct world *world = node->world;
     LIST_REMOVE(rpc, link);
-    if (node->is_crashing) {
-        /* network_process_ended tells the others */
-    } else if (outcome == QUEEN_DONE) {
+    /* As in io/peers.c, a refusal is a lost reply. network_process_ended reports a crash. */
+    if (outcome == QUEEN_DONE && !node->is_crashing)
         queue(node->peers, reply, rpc->from, rpc->from_process);
-    } else if (!world->cut[node->number][rpc->from]) {
-        network_report_unreachable(world, rpc->from, rpc->from_process, node->id,
-                                   network_link_delay_us(world, node->number, rpc->from));
-    }
     free(rpc);
 }
 

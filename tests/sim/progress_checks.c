@@ -1,10 +1,11 @@
 /* Progress while faults last. A cluster that recovers after its faults may have stood still until then, so
- * this phase keeps its faults (lasting.h), and checks three rules, under load and at rest:
+ * this phase keeps its faults (lasting.h), and checks four rules, under load and at rest:
  *
  * 1. If a majority has healthy links and disks among itself, there is a lasting leader, and it commits.
  * 2. While a leader stays in office, each follower that exchanges messages with it gets each batch of entries
  *    within a bounded number of round trips, also after a search or a snapshot.
  * 3. At rest, no link carries more requests than there are heartbeats.
+ * 4. A follower is not sent its own entries again and again, even if its disk hangs.
  *
  * The idea is from TigerBeetle's article "Simulation Testing For Liveness". */
 #include <inttypes.h>
@@ -24,6 +25,8 @@
 #define REST_TIMEOUTS     8  /* the time in which messages are counted */
 #define MAX_RESTS         20 /* attempts to see the cluster at rest */
 #define MAX_LEADERS       8  /* one after the other, under the same faults */
+#define HANG_TIMEOUTS     10 /* how long a disk hangs, in timeouts of the replies that wait for it */
+#define NEEDLESS_COPIES   3  /* of each byte on average; each probe causes one */
 
 /* A write or a packet that a fault of the schedule has delayed can take this long after the fault. */
 #define AFTERMATH_MS 3000
@@ -98,6 +101,11 @@ static bool is_connected(const struct node *leader, const struct node *node)
     if (node == leader || node->state != NODE_UP || is_cut)
         return false;
     return raft_configuration_find(raft_configuration(raft_of(leader)), node->id) != NULL;
+}
+
+static bool has_hung_disk(const struct node *node)
+{
+    return node->world->now_us < node->stalled_until_us;
 }
 
 /* ---- rule 2: each follower gets each entry ---- */
@@ -190,6 +198,10 @@ static void check_follower(struct office *office, const struct node *node)
     }
     goal->needs_snapshot |= leader->peers->streams[node->number] != NULL;
     int64_t trips = BATCH_TRIPS + goal->search_trips;
+    /* If the replies expire, only the leader's check for its last entry is acknowledged. Under load, that
+     * entry stays the same only once the window is full. */
+    if (node->lasting_disk_us >= world->config.rpc_timeout_ms * MS)
+        trips += (int64_t)world->config.raft.inflight_appends;
     if (goal->needs_snapshot) /* a piece that times out costs another round trip, to continue the transfer */
         trips += BATCH_TRIPS + 2 * (int64_t)(node->snapshot_bytes / world->config.chunk_bytes);
     int64_t start_us = counted_from_us(world, goal->since_us);
@@ -232,7 +244,7 @@ static void check_commit(struct office *office)
         is_reached[i] = node == leader || is_connected(leader, node);
         raft_index common = is_reached[i] ? last_common(raft_of(leader), raft_of(node)) : 0;
         const struct raft_entry *entry = common > commit ? raft_entry_at(raft_of(leader), common) : NULL;
-        has_more[i] = entry && entry->term == office->term;
+        has_more[i] = entry && entry->term == office->term && !has_hung_disk(node);
     }
     if (commit > office->commit || (is_majority(leader, is_reached) && !is_majority(leader, has_more))) {
         office->commit = commit;
@@ -240,6 +252,22 @@ static void check_commit(struct office *office)
     } else if (world->now_us >
                counted_from_us(world, office->commit_us) + BATCH_TRIPS * longest_round_trip_us(world)) {
         world_fail(world, "progress: %s stays in office, but commits nothing", leader->address);
+    }
+}
+
+/* ---- rule 4: no flood ---- */
+
+/* Fails if the leader has sent a follower too many bytes of entries that the follower had already. */
+static void check_traffic(const struct office *office)
+{
+    struct world *world = office->world;
+    if (world->config.reorder_per_mille > 0)
+        return; /* an append that overtakes another is rejected, but real connections keep the order */
+    for (unsigned i = 1; i <= SIM_NODES; i++) {
+        const struct entry_traffic *traffic = &world->entry_traffic[office->leader->number][i];
+        if (traffic->needless_bytes > NEEDLESS_COPIES * traffic->needed_bytes)
+            world_fail(world, "progress: %s is sent %" PRIu64 " bytes of copies for %" PRIu64 " of entries",
+                       world->nodes[i].address, traffic->needless_bytes, traffic->needed_bytes);
     }
 }
 
@@ -253,7 +281,7 @@ static void run_interval(struct world *world)
         ;
 }
 
-/* Runs the world for this time, and checks followers and commits. Returns false if the leader changes. */
+/* Runs the world for this time, and checks rules 1, 2 and 4. Returns false if the leader changes. */
 static bool observe(struct office *office, int64_t duration_us)
 {
     struct world *world = office->world;
@@ -263,12 +291,13 @@ static bool observe(struct office *office, int64_t duration_us)
         if (world_leader(world) != office->leader || office->leader->term != office->term)
             return false;
         for (unsigned i = 1; i <= SIM_NODES; i++) {
-            if (is_connected(office->leader, &world->nodes[i]))
+            if (is_connected(office->leader, &world->nodes[i]) && !has_hung_disk(&world->nodes[i]))
                 check_follower(office, &world->nodes[i]);
             else
                 office->goals[i] = (struct goal){0};
         }
         check_commit(office);
+        check_traffic(office);
     }
     return true;
 }
@@ -403,13 +432,43 @@ static void write_once(const struct node *leader)
     world_write(leader->world, leader->number, &command, ignore_answer, NULL);
 }
 
-/* Takes the leader through load, rest, a single write and rest again. Returns false if it leaves office. */
+/* Lets the disk of a random follower hang during some writes and long after them. The follower must then
+ * catch up. Returns false as `observe` does, but only once the disk works again. */
+static bool hang_disk(struct office *office, struct sim_random *random)
+{
+    struct world *world = office->world;
+    struct node *node = &world->nodes[1 + sim_random_below(random, world->config.founders)];
+    if (!is_connected(office->leader, node))
+        return true;
+    int64_t step_us = world->config.rpc_timeout_ms * MS + timeout_us(world);
+    node->stalled_until_us = world->now_us + HANG_TIMEOUTS * step_us;
+    trace_event(world, node, "its disk hangs");
+    unsigned reorder_per_mille = world->config.reorder_per_mille;
+    world->config.reorder_per_mille = 0; /* so that every run checks rule 4 */
+    memset(world->entry_traffic, 0, sizeof world->entry_traffic);
+    bool is_in_office = true;
+    for (int64_t writes = sim_random_between(random, 1, 12); writes > 0 && is_in_office; writes--) {
+        write_once(office->leader);
+        is_in_office = observe(office, world->config.raft.heartbeat_ms * MS);
+    }
+    is_in_office = is_in_office && observe(office, node->stalled_until_us - world->now_us);
+    while (has_hung_disk(node))
+        run_interval(world);
+    world->config.reorder_per_mille = reorder_per_mille;
+    const struct entry_traffic *traffic = &world->entry_traffic[office->leader->number][node->number];
+    world->coverage.counts[COVER_HUNG_DISKS] += is_in_office && traffic->needed_bytes > 0;
+    return is_in_office && catch_up(office);
+}
+
+/* Takes the leader through load, rest, a single write, rest again, and a follower's hung disk. Returns false
+ * if it leaves office. */
 static bool exercise(struct node *leader, struct sim_random *random)
 {
     struct world *world = leader->world;
     struct office office = {
         .world = world, .leader = leader, .term = leader->term, .commit_us = world->now_us};
     int64_t trip_us = longest_round_trip_us(world);
+    memset(world->entry_traffic, 0, sizeof world->entry_traffic);
     world->config.think_ms = trip_us / MS / sim_random_between(random, 1, 8);
     clients_resume(world->clients);
     bool is_in_office = observe(&office, LOAD_TRIPS * trip_us);
@@ -425,7 +484,7 @@ static bool exercise(struct node *leader, struct sim_random *random)
         return false;
     if (raft_last_index(raft_of(leader)) == last && members_have_majority_without(world, world->faulty_nodes))
         world_fail(world, "progress: %s stays in office, but refuses a write", leader->address);
-    return true;
+    return hang_disk(&office, random);
 }
 
 /* Returns the leader, or NULL if none is elected in the time that a healthy majority may take. */
@@ -437,7 +496,7 @@ static struct node *await_leader(struct world *world)
     return world_leader(world);
 }
 
-/* Checks the three rules under the present faults. */
+/* Checks the four rules under the present faults. */
 static void check_rules(struct world *world, struct sim_random *random)
 {
     bool has_majority = members_have_majority_without(world, world->faulty_nodes);

@@ -20,6 +20,7 @@
 #include "raft/raft.h"
 #include "sim/clock.h"
 #include "sim/coverage.h"
+#include "sim/entry_traffic.h"
 #include "sim/events.h"
 #include "sim/loop.h"
 #include "sim/random.h"
@@ -187,6 +188,8 @@ struct world {
     unsigned faulty_nodes;
     /* [from][to]: the number of requests, with the pieces of snapshots, since the count was last reset. */
     int64_t requests[SIM_NODES + 1][SIM_NODES + 1];
+    /* [from][to]: the entries that were sent since the count was last reset. */
+    struct entry_traffic entry_traffic[SIM_NODES + 1][SIM_NODES + 1];
 
     struct identity {
         raft_id id;

@@ -86,16 +86,15 @@ TEST(the_question_whether_entries_have_arrived_follows_them)
     assert_int_equal(B->batches, 200);
 }
 
-TEST(a_refused_request_is_reported_as_unreachable)
+TEST(a_refused_request_counts_as_a_lost_reply)
 {
     B->refuses = true;
     send_heartbeat(A, B);
-    LOOP_UNTIL(A->unreachable == 1);
-    assert_int_equal(B->heartbeats, 1);
-    assert_int_equal(A->replies, 0);
+    LOOP_UNTIL(B->heartbeats == 1);
     B->refuses = false;
     send_heartbeat(A, B);
-    LOOP_UNTIL(A->replies == 1);
+    LOOP_UNTIL(B->heartbeats == 2 && A->replies == 1); /* the refusal has arrived before this reply */
+    assert_int_equal(A->unreachable, 0);
 }
 
 /* It accepts some of them in between. */
@@ -106,7 +105,7 @@ TEST(a_peer_that_refuses_many_requests_is_logged_once)
     for (int i = 1; i <= 3; i++) {
         B->refuses = true;
         send_heartbeat(A, B);
-        LOOP_UNTIL(A->unreachable == i);
+        LOOP_UNTIL(B->heartbeats == (uint64_t)(2 * i - 1));
         B->refuses = false;
         send_heartbeat(A, B);
         LOOP_UNTIL(A->replies == i);

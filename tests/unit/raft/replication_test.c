@@ -454,22 +454,6 @@ TEST(an_unreachable_follower_gets_only_heartbeats_until_it_replies)
     assert_int_equal(appends().entries, 40);
 }
 
-/* A follower fails a request if its disk takes too long. With new entries, the repetition would fail, too. */
-TEST(entries_that_have_failed_are_repeated_without_later_ones)
-{
-    NETWORK(.nodes = 3);
-    lead_with_follower();
-    propose_many(3, 1);
-    for (int i = 0; i < 4; i++) {
-        unreachable(1, 2);
-        propose_many(10, 1);
-        drop_all();
-        acknowledge(0, 2); /* the reply to a heartbeat */
-        assert_int_equal(appends().entries, 3 + 10 * (i + 1));
-        assert_int_equal(take(RAFT_APPEND_ENTRIES, 2).append_entries.entry_count, 3);
-    }
-}
-
 TEST(a_window_that_fails_in_part_is_sent_again_once)
 {
     NETWORK(.nodes = 3, .batch_entries = 1);
