@@ -150,11 +150,9 @@ static uint32_t protected_ms(const struct node *node, const struct proposed_hold
     if (!data || !queen_is_leader(node->queen, &term))
         return 0;
     bool will_be_refused = change->has_generation && change->generation != data->issued;
-    if (will_be_refused ||
-        data_holders_may_shorten(controller_data_holders(node->controller), term, data, hold->holder.name))
+    if (will_be_refused)
         return 0;
-    const struct answer_clock clock = answer_clock(node);
-    return (uint32_t)MAX(data->held_until_ms - (clock.now_ms - clock.ahead_ms), 0);
+    return (uint32_t)data_holders_admit(controller_data_holders(node->controller), term, data, &hold->holder);
 }
 
 void handle_hold_data(struct hive_request *request, void *context)
@@ -190,13 +188,13 @@ void handle_hold_data(struct hive_request *request, void *context)
         command.key = fsm_bytes_of(key);
         least_ms = protected_ms(node, hold, &change);
     }
-    if (least_ms &&
-        !command.ttl_ms) { /* the client has no hold to release, and the answer names the holder */
-        data_answer_document(request, fsm);
+    bool is_foreign_release = least_ms && !command.ttl_ms;
+    command.ttl_ms = MAX(command.ttl_ms, least_ms);
+    if (is_foreign_release) { /* it only takes back an extension, so the holder stays */
+        queen_propose(node->queen, &command, on_changed, request);
         free(hold);
         return;
     }
-    command.ttl_ms = MAX(command.ttl_ms, least_ms);
     queen_propose(node->queen, &command, on_held, hold);
 }
 

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "hive/clock.h"
 #include "hive/memory.h"
@@ -22,6 +23,8 @@ struct data_holder {
     char name[HIVE_NAME_BYTES];
     /* Monotonic times: the holder's last progress, its last request, and the end of its turn. */
     int64_t advanced_ms, renewed_ms, until_ms;
+    /* The monotonic end of the time that the holder itself has requested. Others can extend the hold. */
+    int64_t requested_until_ms;
 };
 
 static struct data_holder *find(const struct data_holders *holders, uint64_t term,
@@ -67,6 +70,8 @@ void data_holders_note(struct data_holders *holders, const struct fsm *fsm, uint
     snprintf(holder->name, sizeof holder->name, "%s", request->name);
     if (is_free || request->has_advanced)
         holder->advanced_ms = now_ms;
+    if (is_free || holder->requested_until_ms < now_ms + request->ttl_ms)
+        holder->requested_until_ms = now_ms + request->ttl_ms;
     holder->renewed_ms = now_ms;
     holder->until_ms = now_ms + request->ttl_ms - TAKEOVER_MS;
 }
@@ -89,13 +94,19 @@ static bool is_command(const char *name)
            strspn(name + prefix, "0123456789abcdef") == DATA_COMMAND_HOLDER_DIGITS;
 }
 
-bool data_holders_may_shorten(const struct data_holders *holders, uint64_t term, const struct fsm_data *data,
-                              const char *name)
+int64_t data_holders_admit(struct data_holders *holders, uint64_t term, const struct fsm_data *data,
+                           const struct data_holder_request *request)
 {
-    const struct data_holder *holder = find(holders, term, data);
-    if (!holder || hive_clock_monotonic_ms() >= holder->until_ms)
-        return true;
-    return *name ? strcmp(holder->name, name) == 0 : !is_command(holder->name);
+    int64_t now_ms = hive_clock_monotonic_ms();
+    struct data_holder *holder = find(holders, term, data);
+    if (!holder || now_ms >= holder->until_ms)
+        return 0;
+    bool is_own = *request->name ? strcmp(holder->name, request->name) == 0 : !is_command(holder->name);
+    if (!is_own)
+        return MAX(holder->requested_until_ms - now_ms, 0);
+    /* This time counts before it is committed, since another client's release may follow it in the log. */
+    holder->requested_until_ms = now_ms + request->ttl_ms;
+    return 0;
 }
 
 void data_holders_clear(struct data_holders *holders)

@@ -33,11 +33,12 @@ void data_holders_note(struct data_holders *holders, const struct fsm *fsm, uint
 const char *data_holders_find(const struct data_holders *holders, uint64_t term, const struct fsm_data *data,
                               int64_t left_ms, int64_t *idle_ms);
 
-/* Returns true if the client `name` may end or shorten the hold on `data`. If the hold has a holder, only
- * that holder may. A request without a name counts as the holder's, since a script need not repeat its
- * name, unless the holder is a command of Hive, which always does. */
-bool data_holders_may_shorten(const struct data_holders *holders, uint64_t term, const struct fsm_data *data,
-                              const char *name);
+/* Records a request that is about to be proposed, and returns the time in milliseconds below which it must
+ * not shorten the hold. That is the rest of the time that the holder has requested, or 0 for the holder's own
+ * request. A request without a name counts as the holder's, since a script need not repeat its name, unless
+ * the holder is a command of Hive, which always does. */
+int64_t data_holders_admit(struct data_holders *holders, uint64_t term, const struct fsm_data *data,
+                           const struct data_holder_request *request);
 
 void data_holders_clear(struct data_holders *holders);
 

@@ -4,6 +4,8 @@ Each service writes a numbered row when it starts and when it ends, both into it
 if its rows are the beginning of the journal, up to the end of a run that had not ended when the command began.
 """
 
+import concurrent.futures
+import functools
 import itertools
 import os
 import pathlib
@@ -321,10 +323,12 @@ def test_the_first_holder_stays_until_the_hold_is_released(shop):
     assert hold("?holder=").status == 400
 
 
-def test_only_the_holder_ends_or_shortens_its_hold(shop):
-    def hold(name, ttl_ms, **fields):
-        return shop.cluster.request("POST", f"/data/db.1/hold{name and '?holder='}{name}", {"ttl_ms": ttl_ms, **fields})
+def request_hold(shop, name, ttl_ms, **fields):
+    return shop.cluster.request("POST", f"/data/db.1/hold{name and '?holder='}{name}", {"ttl_ms": ttl_ms, **fields})
 
+
+def test_only_the_holder_ends_or_shortens_its_hold(shop):
+    hold = functools.partial(request_hold, shop)
     command = "hive-0123456789abcdef"
     names = ["", "hive-backup", command]
     for holder, sender, ttl_ms in itertools.product(names, names, [0, 1]):
@@ -336,6 +340,32 @@ def test_only_the_holder_ends_or_shortens_its_hold(shop):
             time.sleep(0.05)
             assert shop.data().get("holder") == holder, (sender, ttl_ms)
         assert not hold(holder, 0).json()["on_hold"]
+
+
+@pytest.mark.parametrize("last_ms", [0, 1])
+@pytest.mark.parametrize(("holder", "sender"), [("one", "two"), ("hive-0123456789abcdef", "two"), ("hive-0123456789abcdef", "")])
+def test_a_script_takes_back_the_time_that_it_has_added_to_a_hold(shop, holder, sender, last_ms):
+    began = time.monotonic()
+    for name, ttl_ms in (holder, 5000), (sender, 600_000), (sender, last_ms):
+        answer = request_hold(shop, name, ttl_ms).json()
+    if time.monotonic() - began > 3.5:
+        pytest.skip("the machine is too busy to send three requests during the holder's turn")
+    assert answer["holder"] == holder
+    await_(lambda: not shop.data()["on_hold"], "the hold has ended")
+    assert time.monotonic() - began > 4.9
+
+
+@pytest.mark.parametrize("name", ["one", ""])
+def test_a_release_at_the_same_time_does_not_undo_the_renewal_of_the_holder(shop, name):
+    began = time.monotonic()
+    request_hold(shop, "one", 4000)
+    with concurrent.futures.ThreadPoolExecutor(9) as pool:
+        requests = [("two", 0)] * 4 + [(name, 600_000)] + [("two", 0)] * 4
+        assert set(pool.map(lambda request: request_hold(shop, *request).status, requests)) == {200}
+    if time.monotonic() - began > 2.5:
+        pytest.skip("the machine is too busy to send the requests during the holder's turn")
+    time.sleep(4.5)  # the first request runs out
+    assert shop.data()["on_hold"]
 
 
 @pytest.mark.slow
