@@ -3,6 +3,6 @@
 #ifndef HIVE_VERSION_H
 #define HIVE_VERSION_H
 
-#define HIVE_VERSION "1.9.1"
+#define HIVE_VERSION "1.9.2"
 
 #endif
