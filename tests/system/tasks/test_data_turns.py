@@ -362,6 +362,7 @@ def test_a_release_at_the_same_time_does_not_undo_the_renewal_of_the_holder(shop
     with concurrent.futures.ThreadPoolExecutor(9) as pool:
         requests = [("two", 0)] * 4 + [(name, 600_000)] + [("two", 0)] * 4
         assert set(pool.map(lambda request: request_hold(shop, *request).status, requests)) == {200}
+    request_hold(shop, "two", 0)
     if time.monotonic() - began > 2.5:
         pytest.skip("the machine is too busy to send the requests during the holder's turn")
     time.sleep(4.5)  # the first request runs out
