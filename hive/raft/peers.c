@@ -230,11 +230,16 @@ uint64_t raft_progress_sent(struct raft_progress *progress, size_t count, int64_
     return ++progress->sent;
 }
 
-uint64_t raft_progress_checked(struct raft_progress *progress, int64_t now_ms)
+void raft_progress_check(struct raft_progress *progress, raft_index log_first, int64_t now_ms)
 {
-    assert(progress->sent > progress->forgotten); /* so a refusal counts */
+    bool is_open = progress->checked > progress->answered && progress->checked_index > progress->match;
+    if (!is_open || progress->checked_index < log_first) {
+        progress->checked = progress->sent;
+        progress->checked_index = progress->next - 1;
+    }
+    assert(progress->checked > progress->forgotten); /* so a refusal counts */
     progress->sent_ms = now_ms;
-    return progress->sent;
+    progress->is_after_check = true;
 }
 
 bool raft_progress_is_forgotten(const struct raft_progress *progress, uint64_t context)

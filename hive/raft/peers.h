@@ -54,10 +54,11 @@ bool raft_progress_can_send(const struct raft_progress *progress, size_t infligh
 /* `count` entries from `next` on are being sent. Returns the number of the message, for its context. */
 uint64_t raft_progress_sent(struct raft_progress *progress, size_t count, int64_t now_ms);
 
-/* Records that an empty append checks whether the entries in flight have arrived, and returns its context.
- * That is the number of the last message with entries, so a reply to either one ends the wait. The check
- * itself is not in flight: on a slow link, checks would become overdue themselves, and fill the window. */
-uint64_t raft_progress_checked(struct raft_progress *progress, int64_t now_ms);
+/* Records that an empty append checks whether entries have arrived, and chooses them: `checked` is its
+ * context, and `checked_index` its previous entry. The choice stays until the peer acknowledges it or the
+ * log begins after it, since a slow disk under load never has the newest entry. The check itself is not in
+ * flight: on a slow link, checks would become overdue themselves, and fill the window. */
+void raft_progress_check(struct raft_progress *progress, raft_index log_first, int64_t now_ms);
 
 /* True if the leader has started over since it sent the request with this context. False for a heartbeat. */
 bool raft_progress_is_forgotten(const struct raft_progress *progress, uint64_t context);

@@ -439,7 +439,8 @@ struct raft_config {
     int64_t heartbeat_ms;
     /* Maximum of one AppendEntries, which has at least one entry. */
     size_t batch_entries, batch_bytes;
-    /* AppendEntries with entries sent to a peer before it replies, >= 1. */
+    /* AppendEntries with entries sent to a peer before it replies, >= 1. A slow peer can get more messages,
+     * but no more entries or bytes than this number of full ones has. */
     size_t inflight_appends;
     /* If a disk completes no sync for this time while a write waits, its server steps down, and does not
      * become a candidate; 0: never. RAFT_EVENT_DURABLE reports a sync, also if it repeats a number. */

@@ -75,18 +75,19 @@ void raft_replication_heartbeat(struct raft *raft)
 
 /* Entries are not acknowledged for long. If the peer replies to heartbeats, its connection or disk is
  * probably slow, and copies of the entries would delay it further. So it only gets the question whether it
- * has what comes before `next`. It gets this after the entries, and refuses it if they were lost. */
+ * has the entries. It gets this question after the entries, and refuses it if they were lost. */
 static void check_arrival(struct raft *raft, struct raft_peer *peer)
 {
     struct raft_progress *progress = &peer->progress;
     raft_term prev_term = 0;
     bool is_silent = progress->last_ack_ms <= progress->sent_ms;
-    if (is_silent || !raft_log_term(&raft->log, progress->next - 1, &prev_term)) {
+    if (!is_silent)
+        raft_progress_check(progress, raft->log.first, raft->now_ms);
+    if (is_silent || !raft_log_term(&raft->log, progress->checked_index, &prev_term)) {
         raft_progress_lost(progress);
         return;
     }
-    struct raft_message *message = append_out(raft, peer, progress->next - 1, prev_term);
-    message->context = raft_progress_checked(progress, raft->now_ms);
+    append_out(raft, peer, progress->checked_index, prev_term)->context = progress->checked;
 }
 
 void raft_replication_tick(struct raft *raft)
@@ -143,6 +144,23 @@ static void send_snapshot(struct raft *raft, struct raft_peer *peer)
     raft_message_out(raft, RAFT_INSTALL_SNAPSHOT, peer->id)->install_snapshot.snapshot = &raft->snapshot;
 }
 
+/* True if the peer may get one more message although its window is full. A follower whose disk is slow or
+ * hangs still applies committed entries for its watches. So each check allows a message with new entries, as
+ * long as all unacknowledged entries would fit into a window of full messages. */
+static bool may_exceed_window(const struct raft *raft, const struct raft_progress *progress)
+{
+    if (!progress->is_after_check || progress->state != RAFT_PROGRESS_REPLICATE)
+        return false;
+    size_t batches = raft->config.inflight_appends - 1, bytes = 0;
+    size_t count = (size_t)(progress->next - progress->match - 1);
+    const struct raft_entry *first = raft_log_at(&raft->log, progress->match + 1);
+    if (!first || count > batches * raft->config.batch_entries)
+        return false;
+    for (size_t i = 0; i < count; i++)
+        bytes += first[i].bytes;
+    return bytes <= batches * raft->config.batch_bytes;
+}
+
 static void send_to(struct raft *raft, struct raft_peer *peer)
 {
     /* Without a result for an election timeout, the transfer may have been lost. */
@@ -155,6 +173,9 @@ static void send_to(struct raft *raft, struct raft_peer *peer)
             send_snapshot(raft, peer);
         else
             send_entries(raft, peer);
+    if (peer->progress.next <= raft_log_last(&raft->log) && may_exceed_window(raft, &peer->progress))
+        send_entries(raft, peer);
+    peer->progress.is_after_check = false;
 }
 
 void raft_replication_send(struct raft *raft)

@@ -21,6 +21,11 @@ struct raft_progress {
     uint64_t forgotten;
     /* When the last message was sent that is not a heartbeat. */
     int64_t sent_ms;
+    /* The message whose arrival the leader checks: its number, and the last entry that was sent by then. */
+    uint64_t checked;
+    raft_index checked_index;
+    /* A check was sent in this step. */
+    bool is_after_check;
     /* It did not reply: it gets only heartbeats until it does. */
     bool silent;
     /* Its last reply in this term; at first: the start of the leadership. */

@@ -198,10 +198,6 @@ static void check_follower(struct office *office, const struct node *node)
     }
     goal->needs_snapshot |= leader->peers->streams[node->number] != NULL;
     int64_t trips = BATCH_TRIPS + goal->search_trips;
-    /* If the replies expire, only the leader's check for its last entry is acknowledged. Under load, that
-     * entry stays the same only once the window is full. */
-    if (node->lasting_disk_us >= world->config.rpc_timeout_ms * MS)
-        trips += (int64_t)world->config.raft.inflight_appends;
     if (goal->needs_snapshot) /* a piece that times out costs another round trip, to continue the transfer */
         trips += BATCH_TRIPS + 2 * (int64_t)(node->snapshot_bytes / world->config.chunk_bytes);
     int64_t start_us = counted_from_us(world, goal->since_us);
@@ -265,6 +261,8 @@ static void check_traffic(const struct office *office)
         return; /* an append that overtakes another is rejected, but real connections keep the order */
     for (unsigned i = 1; i <= SIM_NODES; i++) {
         const struct entry_traffic *traffic = &world->entry_traffic[office->leader->number][i];
+        if (!is_connected(office->leader, &world->nodes[i]))
+            continue; /* a cut loses entries, so each reply that was under way causes a repetition */
         if (traffic->needless_bytes > NEEDLESS_COPIES * traffic->needed_bytes)
             world_fail(world, "progress: %s is sent %" PRIu64 " bytes of copies for %" PRIu64 " of entries",
                        world->nodes[i].address, traffic->needless_bytes, traffic->needed_bytes);

@@ -48,6 +48,15 @@ def test_a_follower_with_a_slow_disk_gets_each_entry_once(cluster, sync_ms):
     assert 1_000_000 < received_bytes(slow) < 2_000_000
 
 
+def test_a_follower_whose_disk_hangs_still_applies_new_entries(cluster):
+    leader, hung = cluster.await_leader(), cluster.followers()[0]
+    cluster.await_caught_up(hung)
+    delay_syncs(hung, HANGS_MS)
+    for number in range(50):
+        cluster.put("a", b"%d" % number, via=leader)
+    await_(lambda: hung.call("GET", "/kv/a?consistency=stale").body == b"49", "the follower has the last value")
+
+
 def test_a_majority_commits_although_it_needs_a_follower_that_refuses_each_append(cluster):
     leader, (slow, other) = cluster.await_leader(), cluster.followers()
     other.kill()

@@ -528,6 +528,25 @@ TEST(a_slow_follower_gets_no_copies)
     assert_int_equal(appends().entries, 100);
 }
 
+TEST(a_follower_with_a_hung_disk_gets_new_entries_up_to_a_window_of_full_messages)
+{
+    for (size_t window = 1; window <= 8; window++) {
+        for (size_t bytes = 5; bytes <= 100; bytes += 5) {
+            NETWORK(.nodes = 3, .batch_entries = 10, .batch_bytes = 200, .inflight_appends = window);
+            lead_with_follower();
+            for (int i = 0; i < 200; i++) {
+                propose_many(1, bytes);
+                matched(3, last_of(1));
+                acknowledge(0, 2);
+                pass(1, RAFT_NETWORK_HEARTBEAT_MS);
+            }
+            size_t entries = appends().entries;
+            assert_true(entries <= window * 10 && entries * bytes <= window * 200);
+            assert_true(entries > (window - 1) * 10 || entries * bytes > (window - 1) * 200);
+        }
+    }
+}
+
 /* The leader checks with an empty AppendEntries whether entry 3 has arrived. Unlike a heartbeat, this does
  * not mean that the server has acknowledged it. */
 TEST(a_check_for_lost_entries_is_no_sign_of_a_lost_log)
