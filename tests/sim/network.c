@@ -7,6 +7,7 @@
 #include "sim/trace.h"
 
 #define REFUSED_US (1 * MS)
+#define NOTICED_US (500 * MS) /* the longest time until the error for a lost packet */
 
 int64_t network_delay_us(struct world *world)
 {
@@ -150,18 +151,21 @@ static void send_packet(struct world *world, struct packet *packet)
     world->coverage.counts[COVER_PACKETS]++;
     world->requests[packet->from][packet->to] += !is_reply(&packet->message);
     const struct node *receiver = &world->nodes[packet->to];
+    bool is_intact = world->now_us > world->broken_until_us[packet->from][packet->to];
     if (packet->message.type == RAFT_APPEND_ENTRIES && receiver->state == NODE_UP)
         entry_traffic_add(&world->entry_traffic[packet->from][packet->to], &packet->message.append_entries,
-                          replica_raft(receiver->replica));
+                          replica_raft(receiver->replica), is_intact);
     trace_message(world, packet, "leaves");
     if (!network_passes(world, packet->from, packet->to)) {
         world->coverage.counts[COVER_PACKETS_LOST]++;
+        world->broken_until_us[packet->from][packet->to] = world->now_us + NOTICED_US;
+        world->broken_until_us[packet->to][packet->from] = world->now_us + NOTICED_US;
         /* The sender of the request may get an error, whether the request or the reply was lost. */
         unsigned asker = is_reply(&packet->message) ? packet->to : packet->from;
         raft_id asked = is_reply(&packet->message) ? packet->message.from : packet->message.to;
         if (sim_random_chance(&world->network_random, world->config.noticed_per_mille))
             network_report_unreachable(world, asker, packet->sender_process, asked,
-                                       sim_random_skewed(&world->network_random, REFUSED_US, 500 * MS));
+                                       sim_random_skewed(&world->network_random, REFUSED_US, NOTICED_US));
         packet->users++;
         packet_free(packet);
         return;

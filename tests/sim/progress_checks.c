@@ -261,8 +261,6 @@ static void check_traffic(const struct office *office)
         return; /* an append that overtakes another is rejected, but real connections keep the order */
     for (unsigned i = 1; i <= SIM_NODES; i++) {
         const struct entry_traffic *traffic = &world->entry_traffic[office->leader->number][i];
-        if (!is_connected(office->leader, &world->nodes[i]))
-            continue; /* a cut loses entries, so each reply that was under way causes a repetition */
         if (traffic->needless_bytes > NEEDLESS_COPIES * traffic->needed_bytes)
             world_fail(world, "progress: %s is sent %" PRIu64 " bytes of copies for %" PRIu64 " of entries",
                        world->nodes[i].address, traffic->needless_bytes, traffic->needed_bytes);

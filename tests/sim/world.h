@@ -190,6 +190,8 @@ struct world {
     int64_t requests[SIM_NODES + 1][SIM_NODES + 1];
     /* [from][to]: the entries that were sent since the count was last reset. */
     struct entry_traffic entry_traffic[SIM_NODES + 1][SIM_NODES + 1];
+    /* [from][to]: until then, errors for lost packets can arrive, which justify copies of entries. */
+    int64_t broken_until_us[SIM_NODES + 1][SIM_NODES + 1];
 
     struct identity {
         raft_id id;

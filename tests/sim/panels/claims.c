@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define TALLIES  128
+#define TALLIES  256
 #define EXAMPLES 2 /* of each claim that is false; from different runs */
 
 /* ---- patterns ---- */
