@@ -91,7 +91,8 @@ V1_8_2 = Release((1, 8, 2), "f7c11959b90fe20fce7486fa583a6ba5763b2aeb")
 V1_8_3 = Release((1, 8, 3), "384fe7b398cbe8913e9b919f3bd2fe7fbadb6bf7")
 V1_9 = Release((1, 9, 0), "2dfce689b0d77264cc4fdd51a7cb9ee0f8d3ed64")
 V1_9_1 = Release((1, 9, 1), "a8816dfc408dcddaab2330fae2869ce4632627fe")
-RELEASES = [V0_3, V1_0, V1_1, V1_2, V1_3, V1_4, V1_5, V1_6, V1_7, V1_8, V1_8_1, V1_8_2, V1_8_3, V1_9, V1_9_1]
+V1_9_2 = Release((1, 9, 2), "e123fb3a83d07e68481401b6e26924c1ed811af9")
+RELEASES = [V0_3, V1_0, V1_1, V1_2, V1_3, V1_4, V1_5, V1_6, V1_7, V1_8, V1_8_1, V1_8_2, V1_8_3, V1_9, V1_9_1, V1_9_2]
 
 
 def previous_release() -> Release:
