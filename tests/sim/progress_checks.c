@@ -203,6 +203,9 @@ static void check_follower(struct office *office, const struct node *node)
     int64_t start_us = counted_from_us(world, goal->since_us);
     if (goal->needs_snapshot) /* an earlier fault may have dropped a piece */
         start_us += PEERS_LAST_TIMEOUT_MS * MS;
+    /* If the replies expire, only a check is acknowledged. Each append of a window can postpone it. */
+    if (node->lasting_disk_us >= world->config.rpc_timeout_ms * MS)
+        start_us += (int64_t)world->config.raft.inflight_appends * timeout_us(world);
     bool is_overdue = world->now_us > start_us + trips * round_trip_us(leader, node);
     if (is_overdue && !is_too_slow_for_snapshot(office, node))
         world_fail(world,
